@@ -25,12 +25,13 @@ enum class Safeguard : uint8_t {
   kFailoverDoubt,    // a master sends nothing while a manual failover may have replaced it
 
   // -- in failover groups
-  kOwnSilence,       // a candidate waits out the master's lease before it votes for itself
+  kOwnVote,          // a candidate votes for itself
   kListedMajority,   // a majority is one of the listed members, and not of those that answer
+  kListsTravel,      // the lists of members also travel on the bus
   kGroupLease,       // the only master needs a lease
   kFounderHasKeys,   // the peer with the keys founds the group
   kStartOver,        // a group without a master and without keys forms anew
-  kNewIdNewNode,     // a server at a member's address does not vote for that member
+  kReplacement,      // an empty server takes the place of the member at its address
   kReadyInRoster,    // a member is ready only when the roster names it
   kPreVote,          // a replica campaigns only if a majority miss the master
   kRestoredStops,    // a server with keys of its own does not sync from an existing group

@@ -139,23 +139,35 @@ void Network::start(size_t machine) {
       std::make_unique<BusState>(self.settings, random_(), saved ? &*saved : nullptr);
   const NodeView myself = view(machine).myself();
   if (std::exchange(self.id, myself.id) != myself.id) self.voted_epoch = 0;
+  const bool is_ruled = saved && !saved->copy.group_id.empty();
+  if (self.settings.failover.peers.empty()) return end_load(machine, is_ruled);
+  self.process.is_loading = self.process.serve.refuses_replicas = true;
+  step(machine, input::Load{});
+  at(now_ms_ + self.load_ms, machine, [=, this] { end_load(machine, is_ruled); });
+}
+
+void Network::end_load(size_t machine, bool is_ruled) {
+  Machine& self = machines_[machine];
+  const NodeView myself = view(machine).myself();
   input::Start start;
   bool has_plain_writes = self.offset > 0;
   if (self.copy != nullptr) {
-    self.copy->start(saved && !saved->copy.group_id.empty());
+    self.copy->start(is_ruled);
     start.is_snapshot = self.copy->is_snapshot() && self.settings.keeps(Safeguard::kSnapshotMark);
     start.copy = self.copy->info().copy;
     start.slots_with_keys = self.copy->slots_with_keys();
     has_plain_writes = self.copy->newest().has_plain_writes;
   }
   if (has_plain_writes && !myself.slots.empty()) start.slots_with_keys = {myself.slots[0].first};
+  if (std::exchange(self.process.is_loading, false))
+    start.has_keys = !std::exchange(start.slots_with_keys, {}).empty();
   if (database != nullptr) self.process.writer = std::make_unique<SimulatedWriter>(*this, machine);
   if (migration_settings) {
     self.process.slot_migrator = std::make_unique<SimulatedMigrator>(*this, machine);
     self.process.slot_migrator->migrations().prepare(start);
   }
-  self.process.serve =
-      step(machine, start).serve.value();  // it holds before the first client comes
+  const action::Serve serve = step(machine, start).serve.value();
+  if (self.settings.failover.peers.empty()) self.process.serve = serve;  // before the first client
   if (self.copy == nullptr || !self.copy->is_snapshot()) return;
   self.disk = write_nodes_conf(view(machine));
   self.copy->unmark_snapshot();
@@ -208,18 +220,13 @@ Actions Network::step(size_t machine, const Input& input) {
     at(now_ms_ + 1, machine, [=, this] { step(machine, input::LookedUp{seed, names[seed.host]}); });
   if (actions.slot_export && process.slot_migrator == nullptr)
     process.slot_export = actions.slot_export;
-  process.may_stop |= actions.may_stop;
-  if (actions.backups) process.backups = *actions.backups;
-  const auto* const received = std::get_if<input::Received>(&input);
-  if (actions.role && actions.role->is_master && received != nullptr)
-    CHECK_MESSAGE(winners.emplace(received->message->current_epoch, machine).second,
-                  "an epoch has two winners");
+  note_outcome(machine, input, actions);
   tell_shards(machine, actions);
 
   // Saves that wait for the disk share its next sync.
   int64_t& done_ms = process.disk_busy_until_ms;
   if (actions.saves) done_ms = std::max(done_ms, now_ms_ + save_ms);
-  std::string conf = actions.saves && fills_disks ? write_nodes_conf(view(machine)) : "";
+  std::string conf = actions.saves && fills_disks ? write_nodes_conf(*cached_view(machine)) : "";
   const bool is_only_sends = !actions.saves && !actions.gate && !actions.serve &&
                              !actions.pause_writes_until_ms && !actions.slot_export;
   if (is_only_sends && done_ms < now_ms_) {
@@ -234,6 +241,30 @@ Actions Network::step(size_t machine, const Input& input) {
   if (std::exchange(process.tick_ms, tick_ms) != tick_ms)
     at(tick_ms, machine, [=, this] { tick(machine); });
   return actions;
+}
+
+// A member takes a new id when it leaves its failover group. Epochs are unique only within a group.
+void Network::note_outcome(size_t machine, const Input& input, const Actions& actions) {
+  Machine& self = machines_[machine];
+  Machine::Process& process = self.process;
+  process.may_stop |= actions.may_stop;
+  if (actions.backups) process.backups = *actions.backups;
+  if (actions.readiness) process.readiness = *actions.readiness;
+  if (actions.group) process.group = actions.group;
+  if (!actions.refusal.empty()) process.refusal = actions.refusal;
+  const bool is_member = !self.settings.failover.peers.empty();
+  if (is_member && actions.saves) {
+    const std::string& id = cached_view(machine)->myself().id;
+    if (std::exchange(self.id, id) != id) self.voted_epoch = 0;
+  }
+  const auto* const received = std::get_if<input::Received>(&input);
+  if (!actions.role || !actions.role->is_master || received == nullptr ||
+      (is_member && received->message->type != MessageType::kVote))
+    return;
+  const uint64_t group =
+      is_member ? std::hash<std::string>()(cached_view(machine)->myself().group_id) : 0;
+  CHECK_MESSAGE(winners.emplace(group + received->message->current_epoch, machine).second,
+                "an epoch has two winners");
 }
 
 // In the order of BusThread::tell_shards().
@@ -321,6 +352,10 @@ void Network::tick(size_t machine) {
   Machine::Process& process = self.process;
   if (now_ms_ < process.tick_ms) return;
   process.tick_ms = kForever;
+  if (process.is_loading) {
+    step(machine, input::Tick{.is_loading = true});
+    return;
+  }
   if (self.copy != nullptr) {
     input::Tick info = self.copy->info();
     if (process.slot_migrator != nullptr)

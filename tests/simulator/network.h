@@ -54,6 +54,10 @@ struct Machine {
     size_t migrations_active = 0;
     uint64_t slot_writes = 0;  // without a copy, each is acknowledged at once
     bool may_stop = false;
+    NodeReadiness readiness = NodeReadiness::kJoining;
+    bool is_loading = false;  // Only a member of a failover group runs its bus meanwhile.
+    std::shared_ptr<const GroupView> group;
+    std::string refusal;
     std::unique_ptr<SimulatedWriter> writer;
     std::unique_ptr<SimulatedMigrator> slot_migrator;
     std::shared_ptr<const ClusterView> view;  // nullptr: it is out of date
@@ -68,6 +72,7 @@ struct Machine {
   std::string disk;  // nodes.conf
   bool has_broken_disk = false;
   int64_t clock_error_ms = 0;
+  int64_t load_ms = 0;  // how long a member of a failover group loads its data
   bool takes_writes = false;
   uint64_t offset = 0;
   std::unique_ptr<SimulatedCopy> copy;  // nullptr: `offset` is all of its data
@@ -142,6 +147,8 @@ class Network {
   };
 
   int64_t cut_until_ms(size_t from, size_t to, Port port) const;
+  void end_load(size_t machine, bool is_ruled);
+  void note_outcome(size_t machine, const Input& input, const Actions& actions);
   void tick(size_t machine);
   void tell_shards(size_t machine, Actions& actions);
   void change_role_of_store(size_t machine, const action::SetRole& role);

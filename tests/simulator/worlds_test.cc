@@ -8,18 +8,11 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "base/numbers.h"
+#include "tests/simulator/runs.h"
 #include "tests/simulator/world.h"
 
 namespace cobnut::cluster {
 namespace {
-
-constexpr bool kHasFewSlots = kSlots == 64;
-
-uint64_t number_in(const char* variable, uint64_t otherwise) {
-  const char* const text = std::getenv(variable);
-  return parse_uint(text != nullptr ? text : "").value_or(otherwise);
-}
 
 using Shapes = WorldShape (*)(uint64_t seed);
 
@@ -60,25 +53,12 @@ TEST_CASE("whole cluster with a store: no row goes back, and all writes arrive")
     CHECK(count > 0);
 }
 
-// The search takes thousands of runs, which are too slow with all slots or under a sanitizer.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr bool kSearches = false;
-#else
-constexpr bool kSearches = kHasFewSlots;
-#endif
-
-// Finds a run that does this harm without the safeguard, and none with it.
 void find_harm(Shapes shapes, Safeguard left_out, Bytes harm) {
-  constexpr uint64_t kRunsMax = 5000;
   WorldCounts counts;
-  std::string verdict;
-  uint64_t seed = 0;
-  while (verdict.find(harm) == std::string::npos && seed < kRunsMax)
-    verdict = run_world(shapes, ++seed, left_out, counts);
-  std::printf("without safeguard %d, seed %lu: %s\n", static_cast<int>(left_out), seed,
-              verdict.c_str());
-  CHECK(verdict.find(harm) != std::string::npos);
-  CHECK(run_world(shapes, seed, Safeguard::kNone, counts).empty());
+  const auto run = [&](uint64_t seed, Safeguard without) {
+    return run_world(shapes, seed, without, counts);
+  };
+  cluster::find_harm(run, left_out, harm);
 }
 
 TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {

@@ -114,7 +114,7 @@ target_compile_definitions(shard_yield_test PRIVATE COBNUT_YIELD_HOOK)
 # The simulator of the whole cluster once more, with 64 slots: see tests/simulator/README.md.
 cobnut_product_files(world_sources cluster)
 list(FILTER world_sources EXCLUDE REGEX "/(key_migration|runtime)/|(_keys|/slot_migrator|/server_host)\\.cc$")
-list(FILTER simulator INCLUDE REGEX "/(network.*|copy.*|migrator|database|writer|clients|world.*)\\.cc$")
+list(FILTER simulator INCLUDE REGEX "/(network.*|copy.*|migrator|database|writer|clients|(group_)?world.*)\\.cc$")
 cobnut_unit_test(world SOURCES ${world_sources} ${simulator} DEPS base)
 target_compile_definitions(world_test PRIVATE COBNUT_SLOTS=64)
 target_compile_options(world_test PRIVATE -O2)

@@ -156,8 +156,8 @@ void Failover::conclude(BusContext& bus, const NodeIds& unheard) {
   if (info.roster != nullptr && info.roster->version.epoch == copy.term &&
       info.gate == copy.gate.number)
     begun_term_ = copy.term;
-  const GroupStatus status =
-      judge_group(bus, copy.term != 0 && begun_term_ == copy.term && !copy.is_deposed());
+  const GroupStatus status = judge_group(bus, copy.term != 0 && begun_term_ == copy.term &&
+                                                  !copy.is_deposed() && !bus.failover.is_untried());
   const bool is_failing_over =
       bus.wants_to_lead || bus.paused_offset.has_value() ||
       (bus.since(ordered_ms_) < kOrderMs && ordered_epoch_ == bus.myself().head().config_epoch);

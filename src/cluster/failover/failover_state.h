@@ -51,6 +51,7 @@ struct FailoverState {
   bool wants_to_found = false;           // REPLICAOF NO ONE has come.
 
   bool is_formed() const { return membership.is_formed(); }
+  bool is_untried() const { return membership.stage == MembershipRecord::Stage::kFounded; }
   bool is_plain_replica() const { return replicaof && obeys_replicaof; }
 };
 

@@ -45,8 +45,8 @@ void enter_group(BusContext& bus, MembershipRecord membership) {
 void found_group(BusContext& bus, const NodeId& group, NodeIds members, NodeIds replaced) {
   std::sort(members.begin(), members.end());
   bus.note("This node founds failover group " + group.text() + " with " + joined(members));
-  enter_group(bus,
-              {FormingStage::kFormed, group, {.lists = {std::move(members)}}, std::move(replaced)});
+  enter_group(
+      bus, {FormingStage::kFounded, group, {.lists = {std::move(members)}}, std::move(replaced)});
   Node& myself = bus.myself();
   myself.config_epoch = ++bus.current_epoch;
   for (uint32_t slot = 0; slot < kSlots; slot++) bus.slots.assign(slot, &myself);
@@ -56,6 +56,7 @@ void found_group(BusContext& bus, const NodeId& group, NodeIds members, NodeIds 
 void join_group(BusContext& bus, const Peer& member) {
   bus.note("This node joins the failover group of " + member.label());
   enter_group(bus, member.report.membership);
+  bus.failover.membership.stage = FormingStage::kFormed;
   bus.copy.is_ruled = true;
   Node& master = node_of_group(bus, member.master);
   make_master(bus, master);
@@ -71,7 +72,7 @@ void leave_group(BusContext& bus) {
   while (!bus.members.others().empty()) remove_node(bus, *bus.members.others().back());
   bus.members.rename(myself, bus.random_id());
   bus.witnessed.clear();
-  bus.copy.is_ruled = bus.copy.is_outdated = false;
+  bus.copy.is_ruled = bus.copy.is_outdated = bus.copy.has_settled = false;
   bus.copy.deposed_ms = kNever;
   bus.copy.own_messages.clear();
   bus.failover.membership = {};
@@ -179,20 +180,26 @@ void Forming::advance(BusContext& bus) {
     if (bus.failover.is_formed()) leave_group(bus);
     set_stage(bus, FormingStage::kAccepts, successor->report.membership.group);
   }
+  const MembershipRecord& own = bus.failover.membership;
+  if (bus.failover.is_untried() && (bus.copy.has_settled || !bus.myself().is_master()))
+    set_stage(bus, FormingStage::kFormed, own.group);
   if (should_start_over(bus)) {
-    bus.warn("The group has no master, and no peer has a key. So the peers form a new group");
+    bus.warn("The group has no master, and no write to lose. So the peers form a new group");
     leave_group(bus);
   }
   if (!bus.failover.is_formed()) seek_group(bus);
 }
 
+// A founder that has served nothing keeps its keys, and founds the next group too.
 bool Forming::should_start_over(const BusContext& bus) {
-  const auto is_void = [](const Peer& peer) {
+  const auto is_void = [&](const Peer& peer) {
     const PeerReport& report = peer.report;
-    return peer.answers && !report.has_keys && !report.loads && !report.knows_master;
+    const bool has_keys = report.has_keys && report.membership.stage != FormingStage::kFounded;
+    return peer.answers && !has_keys && !report.loads && !report.knows_master;
   };
-  const bool has_nothing = bus.failover.is_formed() && !bus.replication.has_keys &&
-                           !bus.replication.syncs && bus.settings.keeps(Safeguard::kStartOver) &&
+  const bool has_keys = bus.replication.has_keys && !bus.failover.is_untried();
+  const bool has_nothing = bus.failover.is_formed() && !has_keys && !bus.replication.syncs &&
+                           bus.settings.keeps(Safeguard::kStartOver) &&
                            std::ranges::all_of(bus.failover.peers, is_void);
   void_since_ms_ = has_nothing ? std::min(void_since_ms_, bus.now_ms) : kForever;
   return has_nothing && bus.since(void_since_ms_) >= kStartOverTimeouts * bus.timeout_ms();

@@ -66,6 +66,8 @@ void add_newcomers(const BusContext& bus, NodeIds& members) {
     const auto is_replaced = [&](const NodeId& id) {
       return id != bus.myself().id && has_address_of(bus, id, peer);
     };
+    if (!bus.settings.keeps(Safeguard::kReplacement) && std::ranges::any_of(members, is_replaced))
+      continue;
     if (std::erase_if(members, is_replaced) > 0 || peers_agree(bus)) members.push_back(peer.id);
   }
 }
@@ -113,7 +115,8 @@ void adopt_member_lists(BusContext& bus) {
       roster->version > members.version)
     adopt(MemberLists::of(*roster));
   for (const Peer& peer : state.peers)
-    if (is_in_own_group(bus, peer)) adopt(peer.report.membership.members);
+    if (is_in_own_group(bus, peer) && bus.settings.keeps(Safeguard::kListsTravel))
+      adopt(peer.report.membership.members);
   state.was_member |= members.any_names(bus.myself().id);
 }
 

@@ -30,15 +30,16 @@ struct MembershipRecord {
     kAlone,
     kProposes,  // It founds `group` when all peers have accepted that.
     kAccepts,   // It joins `group` when that exists, and gives up its own keys then.
+    kFounded,   // It has founded `group`, but serves nothing until its first roster is settled.
     kFormed,    // It belongs to `group`, and takes a new node id if it ever leaves.
   };
 
   Stage stage = Stage::kAlone;
   NodeId group;         // unless it is alone
-  MemberLists members;  // It has lists exactly in the stage kFormed.
+  MemberLists members;  // It has lists exactly from the stage kFounded on.
   NodeIds replaced;     // the groups that FAILOVER TAKEOVER has ended before this one, oldest first
 
-  bool is_formed() const { return stage == Stage::kFormed; }
+  bool is_formed() const { return stage >= Stage::kFounded; }
   bool is_in(const NodeId& id) const { return is_formed() && group == id; }
 
   bool operator==(const MembershipRecord&) const = default;

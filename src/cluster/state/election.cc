@@ -174,8 +174,8 @@ void Election::ask(BusContext& bus, bool is_forced) {
 
   // In a failover group the candidate is a voter too, under the same rules as the others.
   const Node& myself = bus.myself();
-  const bool skips_rules = !bus.settings.keeps(Safeguard::kOwnSilence);
-  if (!is_voter(bus, myself) || !(skips_rules || reason_to_refuse(bus, myself, request).empty()))
+  if (!is_voter(bus, myself) || !reason_to_refuse(bus, myself, request).empty() ||
+      !bus.settings.keeps(Safeguard::kOwnVote))
     return;
   bus.last_vote_epoch = bus.current_epoch;
   attempts_.back().voters.insert(myself.id);

@@ -172,6 +172,7 @@ action::Serve Serving::judge(BusContext& bus) {
     lease_ms_ = std::min(lease_ms_, std::max(first_lease_ms_, confirmed_until_ms));
   }
   if (bus.copy.is_deposed()) return {bus.is_down, 0, true};
+  if (bus.failover.is_untried()) return {bus.is_down, 0};
   return {bus.is_down, had_lease_ ? lease_ms_ : kForever, bus.myself().lacks_data};
 }
 

@@ -9,21 +9,12 @@ namespace {
 // A voter that is not in the table is nullptr. It counts towards the size of its list.
 using VoterList = std::vector<const Node*>;
 
-// Only the simulator counts so. It lets the server at a member's address stand for that member.
-const Node* node_at_address_of(const BusContext& bus, const Node* member) {
-  if (member == nullptr || !member->has(node_flag::kNoAddress)) return member;
-  for (const auto& node : bus.members.all())
-    if (!node->has(node_flag::kNoAddress) && node->address == member->address) return node.get();
-  return member;
-}
-
 VoterList members_of(const BusContext& bus, const NodeIds& ids) {
   VoterList voters;
   for (const NodeId& id : ids) {
-    const Node* node = bus.members.find(id.bytes());
-    if (!bus.settings.keeps(Safeguard::kNewIdNewNode)) node = node_at_address_of(bus, node);
-    if (bus.settings.keeps(Safeguard::kListedMajority) || (node != nullptr && !node->is_failing()))
-      voters.push_back(node);
+    const Node* const node = bus.members.find(id.bytes());
+    const bool is_linked = node == &bus.myself() || (node != nullptr && node->is_connected);
+    if (is_linked || bus.settings.keeps(Safeguard::kListedMajority)) voters.push_back(node);
   }
   return voters;
 }

@@ -1,0 +1,72 @@
+// Runs of failover groups. The variables of worlds_test.cc work here too.
+#include <doctest/doctest.h>
+
+#include <cstdio>
+
+#include "tests/simulator/group_world.h"
+#include "tests/simulator/runs.h"
+
+namespace cobnut::cluster {
+namespace {
+
+std::string run_group(uint64_t seed, Safeguard left_out, GroupCounts& counts) {
+  CAPTURE(seed);
+  return GroupWorld(GroupShape::of(seed), seed, left_out, counts).run();
+}
+
+GroupCounts run_groups(uint64_t first_seed, uint64_t runs, Safeguard left_out = Safeguard::kNone) {
+  GroupCounts counts;
+  for (uint64_t seed = first_seed; seed < first_seed + runs; seed++) {
+    const std::string verdict = run_group(seed, left_out, counts);
+    if (!verdict.empty()) FAIL_CHECK("seed " << seed << ": " << verdict);
+  }
+  return counts;
+}
+
+TEST_CASE("failover group: no reply lacks an acknowledged write, and it recovers by itself") {
+  const GroupCounts counts = run_groups(1, kHasFewSlots ? 300 : 3);
+  CHECK(counts.replies > 0);
+  if (!kHasFewSlots) return;
+  for (const uint64_t count :
+       {counts.elections, counts.lost_disks, counts.partitions, counts.pauses, counts.handovers,
+        counts.additions, counts.removals, counts.rolling_updates, counts.takeovers,
+        counts.new_starts, counts.refusals})
+    CHECK(count > 0);
+}
+
+TEST_CASE("failover group: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
+  using enum Safeguard;
+  constexpr Bytes kLoss = "acknowledged write";
+  constexpr std::pair<Safeguard, Bytes> kHarms[] = {{kOwnVote, "the majority does not serve"},
+                                                    {kListedMajority, kLoss},
+                                                    {kListsTravel, "never becomes ready"},
+                                                    {kGroupLease, kLoss},
+                                                    {kFounderHasKeys, kLoss},
+                                                    {kStartOver, "does not serve again"},
+                                                    {kReplacement, "never becomes ready"},
+                                                    {kReadyInRoster, "does not serve again"},
+                                                    {kPreVote, "one cut link"},
+                                                    {kRestoredStops, "a restored member"},
+                                                    {kLoadingIsNoCopy, kLoss}};
+  GroupCounts counts;
+  for (const auto& [left_out, harm] : kHarms) {
+    find_harm([&](uint64_t seed, Safeguard without) { return run_group(seed, without, counts); },
+              left_out, harm);
+  }
+}
+
+TEST_CASE("many failover groups" * doctest::skip()) {
+  const uint64_t runs = number_in("SIMULATION_RUNS", 100'000);
+  const GroupCounts counts = run_groups(number_in("SIMULATION_SEED", 1), runs,
+                                        static_cast<Safeguard>(number_in("SIMULATION_WITHOUT", 0)));
+  std::printf(
+      "%lu groups of %ld s in all: %lu replies, %lu elections, %lu lost disks, %lu partitions, %lu "
+      "pauses, %lu handovers, %lu added and %lu removed members, %lu rolling updates, %lu "
+      "takeovers, %lu starts without any data, %lu restored members that stopped\n",
+      runs, counts.simulated_ms / 1000, counts.replies, counts.elections, counts.lost_disks,
+      counts.partitions, counts.pauses, counts.handovers, counts.additions, counts.removals,
+      counts.rolling_updates, counts.takeovers, counts.new_starts, counts.refusals);
+}
+
+}  // namespace
+}  // namespace cobnut::cluster
