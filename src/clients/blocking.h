@@ -53,6 +53,7 @@ enum class UnblockReason : uint8_t {
   kTimeout,  // its time is over, or CLIENT UNBLOCK TIMEOUT
   kError,    // CLIENT UNBLOCK ERROR
   // The server is a replica now, on which nobody can wait for a write. The client is disconnected.
+  // A dismissed client gets no error, because client libraries retry only after a plain close.
   kRoleChanged,
 };
 

@@ -38,8 +38,9 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   int fd = -1;
   bool unix_socket : 1 = false;
   bool tls : 1 = false;
-  bool local : 1 = true;       // the client connects from this machine
-  bool needs_no_login = true;  // the user `default` was open when the client connected
+  bool local : 1 = true;          // the client connects from this machine
+  bool wants_master : 1 = false;  // it has come by master-port
+  bool needs_no_login = true;     // the user `default` was open when the client connected
   // The client's loop writes these later too. They stand here to fill the padding.
   std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
   std::atomic<bool> imports{false};          // CLIENT IMPORT-SOURCE
@@ -78,6 +79,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
 
   // anybody writes, the client's loop reads before every command
   static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // server_state/users.h has the second
+  static constexpr uint8_t kDismissed = 4;                   // server_state/client_dismissal.h
   std::atomic<uint8_t> alerts{0};
 
   // Fixed. A connection to another server belongs to the replication thread, and has no loop.
@@ -100,6 +102,8 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
 
   void kill() { alerts.fetch_or(kKilled); }  // it runs nothing more
   bool is_killed() const { return (alerts.load() & kKilled) != 0; }
+  void dismiss() { alerts.fetch_or(kDismissed); }  // the same, but it gets the replies it is owed
+  bool is_dismissed() const { return (alerts.load() & kDismissed) != 0; }
   bool has_new_rights() const { return (alerts.load() & kRightsChanged) != 0; }
 };
 

@@ -145,6 +145,11 @@ void Stream::pause_reading(bool pauses) {
   poll();
 }
 
+void Stream::end_writing() {
+  if (has_tls()) tls()->session().send_close_notify();
+  shutdown(fd_, SHUT_WR);
+}
+
 void Stream::close() {
   if (closing_) return;
   const ConnectedSocket socket = release();

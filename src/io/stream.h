@@ -64,6 +64,7 @@ class Stream {
   // on_end() reports after the pause. REQUIRES: reading is paused, and there is no TLS.
   int64_t try_read(Owner::Room room) const;
   int fd() const { return fd_; }
+  void end_writing();  // The peer reads the end after all bytes. This side can still read.
   void close();
   // Like close(), but the socket stays open for another Stream. REQUIRES: !closing().
   ConnectedSocket release();

@@ -23,7 +23,7 @@ class TlsStream {
 
   void poll();  // asks the poll for what the Stream and the session want
   int64_t try_write(std::span<const iovec> pieces, int* error);
-  const TlsSession& session() const { return *session_; }
+  TlsSession& session() const { return *session_; }
   // Closes the poll handle, whose callback deletes this object.
   std::shared_ptr<TlsSession> close();
 

@@ -41,10 +41,11 @@ int64_t room_for_clients(const Options& options, size_t threads) {
   const rlim_t own = of_tier + kDescriptorsOfProcess + kDescriptorsForFiles +
                      descriptors_per_loop() * threads + watches;
   const auto wanted = static_cast<rlim_t>(options.maxclients);
+  const rlim_t per_client = options.master_port != 0 ? 2 : 1;  // A forwarded client needs two.
   const rlim_t others = other_connections(options);
-  const rlim_t limit = raise_descriptor_limit(own + others + wanted);
+  const rlim_t limit = raise_descriptor_limit(own + others + per_client * wanted);
   const rlim_t room = limit - std::min(limit, own);
-  return static_cast<int64_t>(std::min(wanted, room - std::min(others, room / 4)));
+  return static_cast<int64_t>(std::min(wanted, (room - std::min(others, room / 4)) / per_client));
 }
 
 Error too_few_descriptors(size_t threads) {

@@ -63,6 +63,7 @@
 #include "memory/size_classes.h"
 #include "net/acceptor.h"
 #include "net/loop_thread.h"
+#include "net/master_port/master_port.h"
 #include "net/tls_reloader.h"
 #include "persist/aof/aof_manager.h"
 #include "persist/aof/replay/log_start.h"
@@ -76,6 +77,7 @@
 #include "script/script_store.h"
 #include "search_service/install.h"
 #include "sentinel/sentinel_port.h"
+#include "server_state/client_dismissal.h"
 #include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
@@ -106,6 +108,7 @@ struct Services {
   aof::AofManager keeper;
   replication::Replicator replicator;
   KeyMigrator migrator;
+  std::unique_ptr<master_port::MasterPort> master_port;  // nullptr: there is none
   std::unique_ptr<cluster::BusThread> bus;  // nullptr unless there is a cluster or a failover group
   sentinel::SentinelPort sentinel;
   http::HttpPort http;
@@ -162,7 +165,8 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   }
   const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
   const bool moves = after.bind != before.bind || port_moves;
-  const Status moved = moves ? acceptor.move(after) : Ok{};
+  Status moved = services.master_port ? services.master_port->follow_options(after) : Ok{};
+  if (moved.ok() && moves) moved = acceptor.move(after);
   if (moved.ok()) {
     services.replicator.follow_options(after);
     services.sentinel.follow_options(after);
@@ -170,6 +174,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
     return Ok{};
   }
   static_cast<void>(aof.follow(after, before));
+  if (services.master_port) static_cast<void>(services.master_port->follow_options(before));
   services.tls.undo();
   log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
   const Bytes port = after.port != before.port ? "port" : "tls-port";
@@ -387,6 +392,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   const InterruptHandler exits(nullptr);
   services.http.stop();
   services.sentinel.stop();
+  if (services.master_port) services.master_port->begin_stop();
   loops[0]->begin_stop();
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
@@ -408,6 +414,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   await_queued_work(server, loops);
   for (const auto& loop : loops) loop->end();
   for (const auto& loop : loops) loop->join();
+  services.master_port.reset();
 }
 
 // Exits without joining the loops, on which scripts still run. The log has all answered writes, but
@@ -455,6 +462,16 @@ Status take_role(Server& server, Services& services, const Options& options) {
   if (!opened.ok()) return Error{opened.error()};
   services.bus = std::move(*opened);
   return services.sentinel.open(options);
+}
+
+// Both watch the failover group, so they come before the start of the bus.
+Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& services,
+                              const Options& options) {
+  dismiss_clients_by_views(server);
+  auto opened = master_port::MasterPort::open(server, acceptor, options);
+  if (!opened.ok()) return Error{opened.error()};
+  services.master_port = std::move(*opened);
+  return Ok{};
 }
 
 void begin_serving(Server& server, DumpSaver& saver) {
@@ -559,7 +576,9 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   if (Status listening = acceptor.listen(options); !listening.ok())
     return fail_listening(options, listening.error());
   Services services(server);
-  if (Status taken = take_role(server, services, options); !taken.ok()) {
+  Status taken = take_role(server, services, options);
+  if (taken.ok()) taken = lead_clients_to_master(server, acceptor, services, options);
+  if (!taken.ok()) {
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
     return fail_start(options, taken.error());
   }

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -15,19 +16,15 @@
 #include "io/sockets.h"
 
 namespace cobnut {
-namespace {
 
-constexpr char kTooManyText[] = "-ERR max number of clients reached\r\n";
-// The code and the first sentence are Redis's; the advice is ours.
-constexpr char kProtectedText[] =
-    "-DENIED Cobnut is running in protected mode because protected mode is enabled and no password "
-    "is set for the "
-    "default user. In this mode connections are only accepted from the loopback interface. To "
-    "accept others, set a "
-    "password (requirepass), or turn it off from the server's own host: CONFIG SET protected-mode "
-    "no.\r\n";
-
-}  // namespace
+std::shared_ptr<ClientInfo> describe_client(int fd, SocketAddresses addresses) {
+  auto info = std::make_shared<ClientInfo>();
+  info->fd = fd;
+  info->address = std::move(addresses.address);
+  info->local = addresses.loopback;
+  info->local_address = std::move(addresses.local_address);
+  return info;
+}
 
 // The listeners that bound_ replaces, on their way to the first loop.
 class Acceptor::Rebind final : public Message {
@@ -202,40 +199,62 @@ void Acceptor::refuse(int fd, Bytes text) {
   server_.counters[0].connections_rejected.add();
 }
 
-// With TLS a refusal can be read only after a handshake. One client too many does not get that.
-void Acceptor::admit(int fd, bool unix_socket, bool tls) {
-  server_.options.announce(0);  // in the midst of the first loop's poll, which was quiet
-  const Options& options = server_.options.current();
-  size_t total = 0;
-  LoopThread* least = loops_[0].get();
-  for (const auto& loop : loops_) {
-    total += loop->connections();
-    if (loop->connections() < least->connections()) least = loop.get();
-  }
-  if (total >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd)) {
-    server_.counters[0].count_error(ErrorKind::kConnections);
-    return refuse(fd, tls ? "" : kTooManyText);
-  }
-  SocketAddresses peer = peer_of(fd, unix_socket);
-  const bool is_denied =
-      !peer.loopback && options.protected_mode && !server_.users.default_needs_password();
-  if (is_denied && !tls) return refuse(fd, kProtectedText);
-  if (!unix_socket) tune_tcp(fd, options.tcp_keepalive);
+void Acceptor::admit_later(std::shared_ptr<ClientInfo> info) {
+  loops_[0]->post_call([this, info = std::move(info)]() mutable {
+    if (!stopped_) return admit(std::move(info));
+    ::close(info->fd);
+  });
+}
 
-  auto info = std::make_shared<ClientInfo>();
-  info->id = server_.clients.next_id();
-  info->fd = fd;
-  info->address = std::move(peer.address);
-  info->local = peer.loopback;
-  info->local_address = std::move(peer.local_address);
+void Acceptor::count_refusal() {
+  if (uncounted_refusals_.fetch_add(1) != 0) return;
+  loops_[0]->post_call(
+      [this] { server_.counters[0].connections_rejected.add(uncounted_refusals_.exchange(0)); });
+}
+
+void Acceptor::kick_loops() {
+  for (const auto& loop : loops_) loop->kick();
+}
+
+size_t Acceptor::clients() const {
+  size_t total = 0;
+  for (const auto& loop : loops_) total += loop->connections();
+  return total;
+}
+
+void Acceptor::admit(int fd, bool unix_socket, bool tls) {
+  std::shared_ptr<ClientInfo> info = describe_client(fd, peer_of(fd, unix_socket));
   info->unix_socket = unix_socket;
   info->tls = tls;
+  admit(std::move(info));
+}
+
+// With TLS a refusal can be read only after a handshake. One client too many does not get that.
+void Acceptor::admit(std::shared_ptr<ClientInfo> info) {
+  const int fd = info->fd;
+  const bool tls = info->tls;
+  server_.options.announce(0);  // in the midst of the first loop's poll, which was quiet
+  const Options& options = server_.options.current();
+  LoopThread* least = loops_[0].get();
+  for (const auto& loop : loops_) {
+    if (loop->connections() < least->connections()) least = loop.get();
+  }
+  if (clients() >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd)) {
+    server_.counters[0].count_error(ErrorKind::kConnections);
+    return refuse(fd, tls ? "" : kTooManyClientsText);
+  }
+  const bool is_denied =
+      !info->local && options.protected_mode && !server_.users.default_needs_password();
+  if (is_denied && !tls) return refuse(fd, kProtectedModeText);
+  if (!info->unix_socket) tune_tcp(fd, options.tcp_keepalive);
+
+  info->id = server_.clients.next_id();
   info->connected_ms = monotonic_clock_ms();
   info->last_active_ms.store(info->connected_ms, std::memory_order_relaxed);
   info->needs_no_login = server_.users.default_is_open();
   LoopCounters& counters = server_.counters[0];
   (is_denied ? counters.connections_rejected : counters.connections_received).add();
-  least->adopt(std::move(info), is_denied ? kProtectedText : "");
+  least->adopt(std::move(info), is_denied ? kProtectedModeText : "");
 }
 
 void Acceptor::on_accept_error(int error) {

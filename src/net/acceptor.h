@@ -5,15 +5,29 @@
 // on any.
 #pragma once
 
+#include <atomic>
 #include <latch>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "io/sockets.h"
 #include "io/stream.h"
 #include "net/loop_thread.h"
 
 namespace cobnut {
+
+constexpr Bytes kTooManyClientsText = "-ERR max number of clients reached\r\n";
+// The code and the first sentence are Redis's; the advice is ours.
+constexpr Bytes kProtectedModeText =
+    "-DENIED Cobnut is running in protected mode because protected mode is enabled and no password "
+    "is set for the "
+    "default user. In this mode connections are only accepted from the loopback interface. To "
+    "accept others, set a "
+    "password (requirepass), or turn it off from the server's own host: CONFIG SET protected-mode "
+    "no.\r\n";
+
+std::shared_ptr<ClientInfo> describe_client(int fd, SocketAddresses addresses);
 
 class Acceptor final : public Listener::Owner {
  public:
@@ -33,6 +47,12 @@ class Acceptor final : public Listener::Owner {
   // Returns when the listeners have closed, so that no more sockets are handed to other loops. They
   // close when loops[0] is told to stop.
   void wait_closed() { closed_.wait(); }
+
+  // -- for master-port, on its own thread, until the loops are told to stop
+  void admit_later(std::shared_ptr<ClientInfo> info);  // takes info->fd
+  void count_refusal();
+  void kick_loops();
+  size_t clients() const;
 
  private:
   class Rebind;
@@ -64,6 +84,7 @@ class Acceptor final : public Listener::Owner {
   void replace(const std::vector<Bound>& added, const std::vector<Bound>& removed);
   void on_accept(int fd, bool unix_socket) override { admit(fd, unix_socket, false); }
   void admit(int fd, bool unix_socket, bool tls);
+  void admit(std::shared_ptr<ClientInfo> info);
   void on_accept_error(int error) override;
   void refuse(int fd, Bytes text);
   void resume();  // goes on after running out of descriptors
@@ -77,6 +98,7 @@ class Acceptor final : public Listener::Owner {
   bool paused_ = false;
   bool stopped_ = false;
   std::latch closed_{1};
+  std::atomic<uint64_t> uncounted_refusals_{0};  // The first loop adds them to its counter.
 
   std::vector<Bound> bound_;  // for move(); the descriptors live as long as their listeners
 };

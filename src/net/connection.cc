@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "executor/admission/client_memory.h"
+#include "io/lingering.h"
 #include "io/tls.h"
 #include "net/loop_thread.h"
 
@@ -90,6 +91,7 @@ void Connection::look_for_big_arg() {
 }
 
 void Connection::on_end(int error) {
+  if (lingers_) return close();
   if (error != 0) {
     log::verbose("net", "client %s: %s", info().address.c_str(), stream_.reason(error).c_str());
     if (state() == State::kIdle || (state() == State::kPostponed && !outlives_peer()))
@@ -177,10 +179,33 @@ void Connection::keep_unwritten() {
 // All replies have left.
 void Connection::finish() {
   const auto heir = std::move(info().heir);
-  if (heir == nullptr) return close();
+  if (heir == nullptr) return info().is_dismissed() ? linger() : close();
   closing = true;
   loop_.home().server.clients.remove(info().id);
   (*heir)(stream_.release());
+}
+
+// A command that has begun elsewhere may need an open session for its reply.
+void Connection::dismiss() {
+  if (state() == State::kDeferred) return;
+  closing = true;
+  if (state() == State::kBlocked) wake_client(info(), UnblockReason::kRoleChanged);
+  loop_.home().sessions.touch(*this);
+}
+
+void Connection::linger() {
+  const bool awaits_reply = state() == State::kDeferred || state() == State::kBlocked;
+  if (stream_.ended() && !awaits_reply) return close();
+  if (awaits_reply || lingers_) return;
+  lingers_ = true;
+  stream_.end_writing();
+  info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
+  loop_.home().server.clients.remove(info().id);
+}
+
+bool Connection::has_lingered(int64_t now_ms) const {
+  const int64_t idle_ms = now_ms - info().last_active_ms.load(std::memory_order_relaxed);
+  return lingers_ && !stream_.closing() && has_lingered_enough(stream_.fd(), idle_ms);
 }
 
 void Connection::on_writable() {
@@ -245,13 +270,15 @@ void Connection::on_closed() {
 }
 
 bool Connection::on_completed() {
+  if (info().is_dismissed()) closing = true;
   if (!handle_closed_) return true;
   loop_.destroy(*this);
   return false;
 }
 
 void Connection::on_waiting() {
-  if (handle_closed_) on_closed();
+  if (handle_closed_) return on_closed();
+  if (info().is_dismissed()) dismiss();
 }
 
 // What is pushed may tell of a change that is not on disk yet, or not on the backups.

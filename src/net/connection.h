@@ -10,6 +10,9 @@
 //   3. on_closed(): the handle has closed. If a message to the session is on its way, because a
 //      command of it runs elsewhere or because somebody wakes it (B4), the session waits for it.
 //   4. LoopThread::destroy().
+//
+// A dismissed client (server_state/client_dismissal.h) begins step 1 when its present command has
+// its reply. Before step 2 its connection lingers (io/lingering.h), so that no reply is lost.
 #pragma once
 
 #include <memory>
@@ -30,6 +33,8 @@ class Connection final : private Stream::Owner, public Session {
   void refuse(Bytes reply);  // the client gets this, and none of its commands runs
   void flush();              // writes what the socket takes (Flusher::flush)
   void close();  // at once; destroyed when its handle has closed and no command of it runs or waits
+  void dismiss();  // REQUIRES: ClientInfo::is_dismissed()
+  bool has_lingered(int64_t now_ms) const;
   // Nothing was received or written since then, and no command runs. Never true after MONITOR.
   bool idle_since(int64_t monotonic_ms);
   void check_output_limits();  // client-output-buffer-limit; also called once a second
@@ -37,6 +42,7 @@ class Connection final : private Stream::Owner, public Session {
  private:
   bool handle_closed_ : 1 = false;    // it exists only until a message has arrived
   bool expects_big_arg_ : 1 = false;  // its last long read was part of one
+  bool lingers_ : 1 = false;          // it has sent its last byte, and discards its input
 
  public:
   Connection* previous = nullptr;  // links of the loop's list
@@ -62,6 +68,7 @@ class Connection final : private Stream::Owner, public Session {
   bool write_some();
   void keep_unwritten();
   void finish();
+  void linger();
   void report_output_limit();
   void close_over_limit();
   void resume_if_drained();

@@ -6,8 +6,10 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "io/lingering.h"
 #include "memory/discarded.h"
 #include "memory/large.h"
+#include "server_state/client_dismissal.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -70,7 +72,7 @@ void LoopThread::end() {
   post_call([this] { ends_ = true; });
 }
 void LoopThread::kick() {
-  if (!kicked_.exchange(true)) post_call([this] { close_killed(); });
+  if (!kicked_.exchange(true)) post_call([this] { heed_alerts(); });
 }
 
 // ---- the turn
@@ -128,6 +130,7 @@ void LoopThread::on_timer() {
   const int64_t work_ms = background_.on_timer(now_ms());
   if (index_ == 0) metadata_.look(server_, now_ms());
   if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) check_idleness();
+  close_dismissed();
   if (now_ms() - census_ms_ >= kWaitCensusMs) take_wait_census();
   for (const std::function<void()>& call : on_tick_) call();
   const int64_t wait_ms = std::min(work_ms, dormant_ms_max());
@@ -152,7 +155,8 @@ void LoopThread::wake_loops_with_new_work() {
 }
 
 int64_t LoopThread::dormant_ms_max() {
-  if (index_ == 0 || stopping_ || has_waiting_requests() || had_waiting_requests_)
+  if (index_ == 0 || stopping_ || !dismissed_.empty() || has_waiting_requests() ||
+      had_waiting_requests_)
     return kLoopTickMs;
   const bool has_timeouts = first_ != nullptr && server_.options.current().timeout > 0;
   const bool checks = has_timeouts || has_slow_readers_ || traffic() != released_traffic_;
@@ -218,12 +222,16 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   if (!connection->open(loop_)) return destroy(*connection);
   if (stopping_) return connection->close();
   if (!refusal.empty()) connection->refuse(refusal);
+  // It may have been on its way here while the other clients were dismissed.
+  if (connection->info().wants_master && has_lost_mastership(server_)) connection->info().dismiss();
+  if (connection->info().is_dismissed()) dismiss(*connection);
 }
 
 void LoopThread::destroy(Connection& connection) {
   executor_.home().forget(connection);
   (connection.previous == nullptr ? first_ : connection.previous->next) = connection.next;
   (connection.next == nullptr ? last_ : connection.next->previous) = connection.previous;
+  dismissed_.erase(&connection);
   delete &connection;
   connections_.fetch_sub(1, std::memory_order_relaxed);
 }
@@ -248,10 +256,27 @@ void LoopThread::close_idle() {
   }
 }
 
-void LoopThread::close_killed() {
+void LoopThread::heed_alerts() {
   kicked_.store(false);  // before the look: who marks another one from here on kicks again
   for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
-    if (connection->info().is_killed()) connection->close();
+    if (connection->info().is_killed()) {
+      connection->close();
+    } else if (connection->info().is_dismissed()) {
+      dismiss(*connection);
+    }
+  }
+}
+
+void LoopThread::dismiss(Connection& connection) {
+  if (dismissed_.emplace(&connection, now_ms() + kLingerMostMs).second) connection.dismiss();
+}
+
+// The time of a client begins when its command has ended, which may be FAILOVER or SHUTDOWN.
+void LoopThread::close_dismissed() {
+  for (auto& [connection, until_ms] : dismissed_) {
+    if (connection->state() == Session::State::kDeferred && !stopping_)
+      until_ms = now_ms() + kLingerMostMs;
+    if (now_ms() >= until_ms || connection->has_lingered(now_ms())) connection->close();
   }
 }
 
@@ -259,8 +284,13 @@ void LoopThread::stop_now() {
   stopping_ = true;
   if (on_stop_) on_stop_();
   for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
+    if (server_.cluster.group != nullptr) {
+      connection->info().dismiss();
+      connection->close_after_reply();  // drop_queued() requires it
+      dismiss(*connection);
+    }
     connection->flush();
-    connection->close();
+    if (server_.cluster.group == nullptr) connection->close();
   }
   executor_.deferred().drop_queued();
   executor_.home().signals.wake_due(INT64_MAX);

@@ -22,6 +22,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <unordered_map>
 #include <vector>
 
 #include "base/thread.h"
@@ -55,7 +56,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   // -- any thread
   // A connected socket: client->fd. With a `refusal`, a constant, the client gets only that reply.
   void adopt(std::shared_ptr<ClientInfo> client, Bytes refusal);
-  void kick();  // looks for clients that were marked as killed
+  void kick();  // looks for clients that were marked as killed or dismissed
   size_t connections() const { return connections_.load(std::memory_order_relaxed); }
 
   // -- this loop
@@ -95,7 +96,9 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   void take_wait_census();
   void check_idleness();
   void close_idle();
-  void close_killed();
+  void heed_alerts();
+  void dismiss(Connection& connection);
+  void close_dismissed();
 
   Server& server_;
   size_t index_;
@@ -117,8 +120,9 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   ReadableWatch cold_answers_{[this] { reap_reads(); }};
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
-  int64_t last_work_us_ = 0;  // monotonic: for busy-poll-us
-  int64_t ticked_ms_ = 0;     // monotonic, as are the next three
+  std::unordered_map<Connection*, int64_t> dismissed_;  // each with the time at which it is cut off
+  int64_t last_work_us_ = 0;                            // monotonic: for busy-poll-us
+  int64_t ticked_ms_ = 0;                               // monotonic, as are the next three
   int64_t census_ms_ = 0;
   int64_t watched_ms_ = 0;
   int64_t idle_checked_ms_ = 0;

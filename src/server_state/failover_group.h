@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "server_state/client_dismissal.h"
 #include "server_state/cluster_view.h"
 
 namespace cobnut {
@@ -63,6 +64,7 @@ struct GroupView {
   const PeerView* master_peer() const { return master ? &peers[*master] : nullptr; }
   const PeerView* myself() const;  // Returns nullptr until this server has found its own entry.
   bool is_master() const { return master && peers[*master].is_myself; }
+  bool is_cut_off() const { return state == State::kNoMajority || state == State::kRemoved; }
 };
 
 // The name of a state in INFO and the console, such as "no-majority".
@@ -83,6 +85,8 @@ class FailoverGroup {
   void watch(Watcher watcher) { watchers_.push_back(std::move(watcher)); }
 
   void publish(View view);  // REQUIRES: the bus thread
+
+  ClientDismissal dismissal;
 
  private:
   mutable Mutex mutex_;

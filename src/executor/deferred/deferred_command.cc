@@ -184,7 +184,8 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   if (withdrawn_) return post();
   DEBUG_ASSERT(server.lifecycle.phase() != Phase::kLastSave);
   const uint8_t alerts = client.info->alerts.load();
-  if (alerts & ClientInfo::kKilled) {  // nothing may run after CLIENT KILL has replied
+  // Nothing may run after CLIENT KILL has replied, or after a dismissal.
+  if (alerts & (ClientInfo::kKilled | ClientInfo::kDismissed)) {
     outcome_ = Outcome::kUnknown;
     return post();
   }

@@ -54,7 +54,7 @@ void BlockedClients::wake(uint64_t client, UnblockReason how) {
   Reply reply(output, session->client.resp);
   if (how == UnblockReason::kTimeout) {
     session->blocked->timed_out(*session, reply);
-  } else {
+  } else if (how == UnblockReason::kError || !session->info().is_dismissed()) {
     reply.error(how == UnblockReason::kError ? err::kUnblocked : err::kRoleChanged);
     if (how == UnblockReason::kRoleChanged) session->close_after_reply();
     if (session->blocked->keys == nullptr) counters_.errors.add();

@@ -1,0 +1,332 @@
+#include "net/master_port/master_port.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/log.h"
+#include "base/worker.h"
+#include "io/descriptor_budget.h"
+
+namespace cobnut::master_port {
+namespace {
+
+constexpr Bytes kNoMasterText =
+    "-MASTERDOWN This member of the failover group cannot reach a master. Try again later.\r\n";
+
+constexpr int64_t kBusyTickMs = 10;  // while clients wait for a master
+constexpr int64_t kTickMs = 100;
+// So many connections beyond maxclients may show their first bytes. They may be requests to end.
+constexpr size_t kSpareArrivals = 16;
+
+Settings settings_of(const Options& options) {
+  return {.tls = options.tls_replication || options.port == 0,
+          .protected_mode = options.protected_mode,
+          .maxclients = static_cast<size_t>(options.maxclients),
+          .tcp_keepalive = options.tcp_keepalive,
+          .source_address = options.bind_source_addr};
+}
+
+// A new socket takes a few bytes at once.
+bool send_at_once(int fd, Bytes bytes) {
+  return send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes);
+}
+
+bool accept_preface(int fd) { return send_at_once(fd, {&kPrefaceAccepted, 1}); }
+
+}  // namespace
+
+// ---- other threads
+
+Result<std::unique_ptr<MasterPort>> MasterPort::open(Server& server, Acceptor& acceptor,
+                                                     const Options& options) {
+  if (options.master_port == 0) return std::unique_ptr<MasterPort>();
+  if (server.cluster.group == nullptr) return Error{"master-port needs failover-peers"};
+  auto port = std::make_unique<MasterPort>(server, acceptor);
+  if (Status applied = port->apply(options); !applied.ok())
+    return Error{"master-port: " + applied.error()};
+  Result<Thread> started = start_thread("master-port", [&self = *port] { self.loop_.run(); });
+  if (!started.ok()) return Error{started.error()};
+  port->thread_ = std::move(*started);
+  server.cluster.group->watch([&self = *port](const auto&, const auto&) {
+    self.post_call([&self] { self.follow_view(); });
+  });
+  return port;
+}
+
+MasterPort::~MasterPort() {
+  if (thread_.joinable()) {
+    post_call([this] {
+      stop_now();
+      ends_ = true;
+    });
+    thread_.join();
+  } else {
+    stop_now();
+    loop_.stop();
+    loop_.run();
+  }
+  discard_all();
+}
+
+Status MasterPort::follow_options(const Options& options) {
+  Status applied = Ok{};
+  call_and_wait([&] { applied = is_stopping_ ? Ok{} : apply(options); });
+  return applied;
+}
+
+void MasterPort::begin_stop() {
+  call_and_wait([this] { stop_now(); });
+}
+
+void MasterPort::call_and_wait(const std::function<void()>& call) {
+  const auto done = std::make_shared<WakeEvent>();
+  post_call([&call, done] {
+    call();
+    done->close();
+  });
+  wake();  // post() leaves that for later if the caller holds a shard
+  while (!done->is_closed()) done->wait();
+}
+
+// ---- listening
+
+Status MasterPort::apply(const Options& options) {
+  if (options.bind != bind_) {
+    if (Status listening = listen(options.bind, options); !listening.ok()) {
+      if (const Status again = listen(bind_, options); !again.ok())
+        log::warning("net", "master-port: %s", again.error().c_str());
+      return listening;
+    }
+    bind_ = options.bind;
+  }
+  settings_ = settings_of(options);
+  return Ok{};
+}
+
+// The listeners that go make room first, because "*" and 127.0.0.1 exclude each other.
+Status MasterPort::listen(const std::vector<std::string>& addresses, const Options& options) {
+  for (const Bound& bound : std::exchange(bound_, {})) {
+    if (std::ranges::find(addresses, bound.address) != addresses.end()) {
+      bound_.push_back(bound);
+      continue;
+    }
+    std::vector<int> connected;
+    accept_waiting(bound.listener->fd(), connected);
+    for (const int fd : connected) on_accept(fd, false);
+    close_listener(*bound.listener);
+  }
+  for (const std::string& address : addresses) {
+    if (std::ranges::find(bound_, address, &Bound::address) != bound_.end()) continue;
+    Result<std::optional<int>> fd = listen_tcp(address, options.master_port, options.tcp_backlog);
+    if (!fd.ok()) return Error{fd.error()};
+    if (!*fd) continue;
+    Listener& listener = listeners_.add(static_cast<Listener::Owner&>(*this), **fd, false);
+    listener.start(loop_);
+    bound_.push_back({address, &listener});
+  }
+  return Ok{};
+}
+
+// shutdown() frees the address at once. The descriptor is closed when the listener is destroyed.
+void MasterPort::close_listener(Listener& listener) {
+  listener.close();
+  shutdown(listener.fd(), SHUT_RDWR);
+  listeners_.retire(listener);
+}
+
+void MasterPort::on_accept_error(int error) {
+  log::warning("net", "master-port cannot accept a connection: %s; trying again in a moment",
+               strerror(error));
+  accepts_from_ms_ = loop_.now_ms() + kTickMs;
+  for (const Bound& bound : bound_) bound.listener->pause();
+}
+
+void MasterPort::stop_now() {
+  is_stopping_ = true;
+  for (const Bound& bound : std::exchange(bound_, {})) close_listener(*bound.listener);
+  arrivals_.each([](Arrival& arrival) { arrival.close(); });
+  retire_route();
+  dispatch_waiting();
+}
+
+// ---- the turn
+
+bool MasterPort::before_poll() {
+  const bool has_work = connections() > 0 || !routes_.empty() || accepts_from_ms_ != 0;
+  if (ends_ && connections() == 0) {
+    loop_.stop();
+    return false;
+  }
+  loop_.set_alarm(has_work ? ticked_ms_ + (waiting_.empty() ? kTickMs : kBusyTickMs) : INT64_MAX);
+  return prepare_sleep();
+}
+
+void MasterPort::after_poll() {
+  awake();
+  deliver_all();
+  routes_.each([this](Route& route) {
+    route.end_turn();
+    if (route.is_retired() && route.connections() == 0) routes_.retire(route);
+  });
+  dispatch_waiting();
+  listeners_.end_turn();
+  arrivals_.end_turn();
+  refusals_.end_turn();
+  routes_.end_turn();
+}
+
+void MasterPort::on_alarm() {
+  const int64_t now_ms = ticked_ms_ = loop_.now_ms();
+  if (accepts_from_ms_ != 0 && now_ms >= accepts_from_ms_) {
+    accepts_from_ms_ = 0;
+    for (const Bound& bound : bound_) bound.listener->resume();
+  }
+  arrivals_.each([&](Arrival& arrival) { arrival.tick(now_ms); });
+  refusals_.each([&](Tunnel& refusal) { refusal.tick(now_ms); });
+  routes_.each([&](Route& route) { route.tick(now_ms); });
+  // Clients that have come back from a route are in no order.
+  for (WaitingClient& client : std::exchange(waiting_, {})) {
+    if (now_ms < client.until_ms) {
+      waiting_.push_back(std::move(client));
+    } else {
+      refuse(client.fd, kNoMasterText);
+    }
+  }
+  dispatch_waiting();
+}
+
+// An election alone retires no route, because the same master may win it.
+void MasterPort::follow_view() {
+  view_ = server_.cluster.group->view();
+  routes_.each([this](Route& route) { route.follow(*view_); });
+  const PeerView* const master = view_->master_peer();
+  if (route_ != nullptr &&
+      (view_->is_cut_off() || (master != nullptr && !route_->leads_to(*master))))
+    retire_route();
+  if (route_ == nullptr && master != nullptr && !master->is_myself && !is_stopping_)
+    route_ = &routes_.add(parts_, *master);
+}
+
+void MasterPort::retire_route() {
+  if (route_ != nullptr) std::exchange(route_, nullptr)->retire();
+}
+
+size_t MasterPort::connections() const {
+  size_t count = arrivals_.size() + waiting_.size() + refusals_.size();
+  routes_.each([&](const Route& route) { count += route.connections(); });
+  return count;
+}
+
+bool MasterPort::is_serving() const {
+  return view_->is_master() && !server_.replication.is_replica.load() &&
+         server_.lifecycle.has_data();
+}
+
+// ---- new connections
+
+void MasterPort::on_accept(int fd, bool) {
+  if (connections() >= settings_.maxclients + kSpareArrivals || !fits_descriptor_budget(fd)) {
+    if (!settings_.tls) send_at_once(fd, kTooManyClientsText);
+    ::close(fd);
+    return acceptor_.count_refusal();
+  }
+  const auto done = [this](Arrival& arrival, int socket, const std::optional<Preface>& preface) {
+    arrivals_.retire(arrival);
+    if (socket >= 0) preface ? on_preface(socket, *preface) : on_client(socket);
+  };
+  arrivals_.add(fd, done).start(loop_);
+}
+
+// A member that forwards applies its own limits. The master applies its limits too.
+void MasterPort::on_client(int fd) {
+  SocketAddresses addresses = peer_of(fd, false);
+  if (is_serving()) return acceptor_.admit_later(new_client(fd, addresses));
+  if (connections() + acceptor_.clients() >= settings_.maxclients)
+    return refuse(fd, kTooManyClientsText);
+  if (!addresses.loopback && settings_.protected_mode && !server_.users.default_needs_password())
+    return refuse(fd, kProtectedModeText);
+  waiting_.push_back({fd, std::move(addresses), loop_.now_ms() + kWaitMostMs});
+}
+
+void MasterPort::dispatch_waiting() {
+  if (waiting_.empty()) return;
+  const bool serves = is_serving();
+  if (!is_stopping_ && !serves && (route_ == nullptr || !view_->master || !route_->prepare()))
+    return;
+  for (WaitingClient& client : std::exchange(waiting_, {})) {
+    if (is_stopping_) {
+      refuse(client.fd, {});
+    } else if (serves) {
+      acceptor_.admit_later(new_client(client.fd, client.addresses));
+    } else {
+      route_->forward(std::move(client));
+    }
+  }
+}
+
+// A TLS client could not read the reply.
+void MasterPort::refuse(int fd, Bytes reply) {
+  acceptor_.count_refusal();
+  refusals_.add(loop_, scratch_, [this](Tunnel& refusal) { refusals_.retire(refusal); })
+      .refuse(fd, settings_.tls ? Bytes() : reply);
+}
+
+std::shared_ptr<ClientInfo> MasterPort::new_client(int fd, const SocketAddresses& addresses) const {
+  std::shared_ptr<ClientInfo> client = describe_client(fd, addresses);
+  client->tls = settings_.tls;
+  client->wants_master = true;
+  return client;
+}
+
+// ---- connections from forwarders
+
+// Such a connection is served here or closed. So clients are never forwarded in a circle.
+void MasterPort::on_preface(int fd, const Preface& preface) {
+  const PeerView* const myself = view_->myself();
+  const char* problem = nullptr;
+  if (myself == nullptr || !has_token(preface, myself->token)) {
+    problem = "its token is wrong";
+  } else if (preface.kind == Preface::Kind::kEnd) {
+    dismiss_route(preface.route);
+    accept_preface(fd);
+  } else if (!is_serving()) {
+    problem = "this member is not the master";
+  } else if (preface.tls != settings_.tls) {
+    problem = "only one of the two members uses TLS on master-port";
+  } else if (accept_preface(fd)) {
+    return admit_forwarded(fd, preface);
+  }
+  if (problem != nullptr) {
+    log::verbose("net", "a connection that %s has forwarded is closed: %s",
+                 peer_of(fd, false).address.c_str(), problem);
+  }
+  ::close(fd);
+}
+
+// A client is local only if both connections are, so a token gives no rights to a remote host.
+void MasterPort::admit_forwarded(int fd, const Preface& preface) {
+  SocketAddresses addresses = peer_of(fd, false);
+  addresses.address = preface.address;
+  addresses.loopback = addresses.loopback && preface.is_local;
+  std::shared_ptr<ClientInfo> client = new_client(fd, addresses);
+  if (forwarded_.size() > 2 * forwarded_pruned_) {
+    std::erase_if(forwarded_, [](const Forwarded& each) { return each.client.expired(); });
+    forwarded_pruned_ = forwarded_.size();
+  }
+  forwarded_.push_back({preface.route, client});
+  acceptor_.admit_later(std::move(client));
+}
+
+void MasterPort::dismiss_route(const std::string& route) {
+  for (const Forwarded& each : forwarded_) {
+    if (each.route != route) continue;
+    if (const std::shared_ptr<ClientInfo> client = each.client.lock()) client->dismiss();
+  }
+  acceptor_.kick_loops();
+}
+
+}  // namespace cobnut::master_port

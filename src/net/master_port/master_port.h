@@ -1,0 +1,110 @@
+// The port that leads to the master of a failover group from every member (README.md). Its own
+// thread accepts the connections, so that forwarding goes on while the loops load data or run a
+// script. On the master it hands each socket to the loops, and has no more work with it.
+//
+// The public functions belong to the main thread, except where they say otherwise.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/thread.h"
+#include "net/acceptor.h"
+#include "net/master_port/arrival.h"
+#include "net/master_port/owned.h"
+#include "net/master_port/route.h"
+
+namespace cobnut::master_port {
+
+class MasterPort final : private Mailbox, private Loop::Hooks, private Listener::Owner {
+ public:
+  // A client waits so long for a master.
+  static constexpr int64_t kWaitMostMs = 10'000;
+
+  // Listens, and starts the thread. Returns nullptr without master-port.
+  // REQUIRES: the bus thread has not started, and it ends before this object does.
+  static Result<std::unique_ptr<MasterPort>> open(Server& server, Acceptor& acceptor,
+                                                  const Options& options);
+
+  MasterPort(Server& server, Acceptor& acceptor) : server_(server), acceptor_(acceptor) {}
+  // Waits until the forwarded connections have ended, for at most the time limit of a Route.
+  ~MasterPort() override;
+
+  // Applies CONFIG SET, on any thread. After an error it listens as before.
+  Status follow_options(const Options& options);
+  // When it returns, the port is closed, and no further socket goes to the loops.
+  void begin_stop();
+
+ private:
+  // A socket that listens, by the entry of bind that asked for it.
+  struct Bound {
+    std::string address;
+    Listener* listener;
+  };
+  // A client that a forwarder has brought to this master.
+  struct Forwarded {
+    std::string route;
+    std::weak_ptr<ClientInfo> client;
+  };
+
+  void wake() override { loop_.wake(); }
+  bool before_poll() override;
+  void after_poll() override;
+  void on_timer() override {}
+  void on_alarm() override;
+  void on_accept(int fd, bool unix_socket) override;
+  void on_accept_error(int error) override;
+
+  void call_and_wait(const std::function<void()>& call);
+  Status apply(const Options& options);
+  Status listen(const std::vector<std::string>& addresses, const Options& options);
+  void close_listener(Listener& listener);
+  void stop_now();
+  void follow_view();
+  void retire_route();
+  size_t connections() const;
+  bool is_serving() const;
+
+  void on_client(int fd);
+  void on_preface(int fd, const Preface& preface);
+  void admit_forwarded(int fd, const Preface& preface);
+  void dismiss_route(const std::string& route);
+  void dispatch_waiting();
+  void refuse(int fd, Bytes reply);
+  std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses) const;
+
+  Server& server_;
+  Acceptor& acceptor_;
+  Loop loop_{*this};
+  Thread thread_;
+
+  // -- its own thread
+  Settings settings_;
+  std::vector<char> scratch_ = std::vector<char>(Tunnel::kReadBytes);
+  std::deque<WaitingClient> waiting_;
+  const Route::Parts parts_{loop_, *this, scratch_, settings_, [this](WaitingClient client) {
+                              waiting_.push_front(std::move(client));
+                            }};
+  FailoverGroup::View view_ = std::make_shared<const GroupView>();
+  std::vector<std::string> bind_;
+  std::vector<Bound> bound_;
+  Owned<Listener> listeners_;
+  Owned<Arrival> arrivals_;
+  Owned<Tunnel> refusals_;
+  Owned<Route> routes_;
+  Route* route_ = nullptr;  // the one that is not retired
+  std::vector<Forwarded> forwarded_;
+  size_t forwarded_pruned_ = 0;  // the size of forwarded_ after the departed were last removed
+  int64_t ticked_ms_ = 0;
+  int64_t accepts_from_ms_ = 0;  // not 0: the listeners are paused until then
+  bool is_stopping_ = false;
+  bool ends_ = false;
+};
+
+}  // namespace cobnut::master_port

@@ -1,0 +1,76 @@
+#include "net/master_port/preface.h"
+
+#include <vector>
+
+#include "base/text.h"
+
+namespace cobnut::master_port {
+namespace {
+
+constexpr Bytes kMagic =
+    "\xff"
+    "COBNUT1";
+static_assert(kMagic[0] == kPrefaceFirstByte);
+
+constexpr Bytes kHexDigits = "0123456789abcdef";
+// CLIENT LIST and the log show an address without quotes, so it may have no other bytes.
+constexpr Bytes kAddressBytes = "0123456789abcdef.:[]?";
+constexpr size_t kAddressBytesMax = 64;
+
+bool consists_of(Bytes word, Bytes allowed) {
+  return !word.empty() && word.find_first_not_of(allowed) == Bytes::npos;
+}
+
+std::vector<Bytes> words_of(Bytes line) {
+  std::vector<Bytes> words;
+  for (size_t blank = 0; (blank = line.find(' ')) != Bytes::npos; line.remove_prefix(blank + 1))
+    words.push_back(line.substr(0, blank));
+  words.push_back(line);
+  return words;
+}
+
+}  // namespace
+
+std::string format_preface(const Preface& preface) {
+  const std::string start(kMagic), names = preface.token + " " + preface.route;
+  if (preface.kind == Preface::Kind::kEnd) return start + " END " + names + "\n";
+  return start + " CLIENT " + names + (preface.tls ? " tls" : " plain") +
+         (preface.is_local ? " local " : " remote ") + preface.address + "\n";
+}
+
+std::optional<Preface> parse_preface(Bytes line) {
+  if (line.size() > kPrefaceBytesMax || !line.ends_with('\n')) return std::nullopt;
+  const std::vector<Bytes> words = words_of(line.substr(0, line.size() - 1));
+  if (words.size() < 4 || words[0] != kMagic || !consists_of(words[2], kHexDigits) ||
+      !consists_of(words[3], kHexDigits))
+    return std::nullopt;
+  Preface preface{.token = std::string(words[2]), .route = std::string(words[3])};
+  if (words[1] == "END" && words.size() == 4) {
+    preface.kind = Preface::Kind::kEnd;
+    return preface;
+  }
+  if (words[1] != "CLIENT" || words.size() != 7) return std::nullopt;
+  preface.tls = words[4] == "tls";
+  preface.is_local = words[5] == "local";
+  preface.address = words[6];
+  if ((!preface.tls && words[4] != "plain") || (!preface.is_local && words[5] != "remote") ||
+      !consists_of(words[6], kAddressBytes) || words[6].size() > kAddressBytesMax ||
+      words[6].find(':') == Bytes::npos)
+    return std::nullopt;
+  return preface;
+}
+
+std::string encode_token(Bytes token) {
+  return hex_digits({reinterpret_cast<const uint8_t*>(token.data()), token.size()});
+}
+
+bool has_token(const Preface& preface, Bytes token) {
+  const std::string wanted = encode_token(token);
+  if (wanted.empty() || wanted.size() != preface.token.size()) return false;
+  volatile int difference = 0;
+  for (size_t i = 0; i < wanted.size(); i++)
+    difference = difference | (wanted[i] ^ preface.token[i]);
+  return difference == 0;
+}
+
+}  // namespace cobnut::master_port
