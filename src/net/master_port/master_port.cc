@@ -288,7 +288,7 @@ std::shared_ptr<ClientInfo> MasterPort::new_client(int fd, const SocketAddresses
 void MasterPort::on_preface(int fd, const Preface& preface) {
   const PeerView* const myself = view_->myself();
   const char* problem = nullptr;
-  if (myself == nullptr || !has_token(preface, myself->token)) {
+  if (myself == nullptr || !presents_token(preface, myself->token)) {
     problem = "its token is wrong";
   } else if (preface.kind == Preface::Kind::kEnd) {
     dismiss_route(preface.route);

@@ -64,7 +64,7 @@ std::string encode_token(Bytes token) {
   return hex_digits({reinterpret_cast<const uint8_t*>(token.data()), token.size()});
 }
 
-bool has_token(const Preface& preface, Bytes token) {
+bool presents_token(const Preface& preface, Bytes token) {
   const std::string wanted = encode_token(token);
   if (wanted.empty() || wanted.size() != preface.token.size()) return false;
   volatile int difference = 0;

@@ -40,6 +40,6 @@ std::optional<Preface> parse_preface(Bytes line);  // `line` includes its line f
 
 std::string encode_token(Bytes token);
 // Compares in constant time. An empty token matches no preface.
-bool has_token(const Preface& preface, Bytes token);
+bool presents_token(const Preface& preface, Bytes token);
 
 }  // namespace cobnut::master_port

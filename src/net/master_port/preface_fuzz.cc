@@ -15,8 +15,8 @@ static void check(Bytes line) {
   if (!preface) return;
   ASSERT(format_preface(*preface) == line && line.size() <= kPrefaceBytesMax);
   ASSERT(preface->address.find_first_of(Bytes(" =\r\n\0", 5)) == std::string::npos);
-  ASSERT(!has_token(*preface, ""));
-  ASSERT(has_token(*preface, "ab") == (preface->token == "6162"));
+  ASSERT(!presents_token(*preface, ""));
+  ASSERT(presents_token(*preface, "ab") == (preface->token == "6162"));
 }
 
 // Random bytes never make a preface, so each pair of them changes a valid one.
@@ -46,6 +46,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   preface.address = "10.0.0.7:1";
   preface.token = encode_token(input);
   check(format_preface(preface));
-  ASSERT(has_token(preface, input) == !input.empty());
+  ASSERT(presents_token(preface, input) == !input.empty());
   return 0;
 }
