@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/hmac.h"
 #include "base/text.h"
 
 namespace cobnut::master_port {
@@ -65,12 +66,7 @@ std::string encode_token(Bytes token) {
 }
 
 bool presents_token(const Preface& preface, Bytes token) {
-  const std::string wanted = encode_token(token);
-  if (wanted.empty() || wanted.size() != preface.token.size()) return false;
-  volatile int difference = 0;
-  for (size_t i = 0; i < wanted.size(); i++)
-    difference = difference | (wanted[i] ^ preface.token[i]);
-  return difference == 0;
+  return !token.empty() && same_secret(preface.token, encode_token(token));
 }
 
 }  // namespace cobnut::master_port
