@@ -2,14 +2,30 @@
 
 Each function `test_NAME` in a module of this directory is a scenario, and gets a `Group` that has no members yet.
 CI runs a scenario under the sanitizers only if it has the mark `@sanitized`.
+
+In `random_faults` each member has a network namespace. Groups of 3 to 5 members get a light load through master-port
+and Sentinel's protocol, and rounds of faults: kill -9, lost directories, graceful stops, SIGSTOP, cut links,
+partitions, FAILOVER. Each group has a seed, which chooses its shape and its faults, but cannot repeat their timing.
+
+    tests/run failover random_faults --rounds 300 --seed 7
+    tests/run failover random_faults_with_store --store-rounds 50
 """
+import argparse
+import functools
 import importlib
 import pathlib
+import random
 
-from tests.harness import Runner, Suite
+from tests.harness import Case, Runner, Suite
 from tests.harness.failover_group import Group
 from tests.harness.marks import Scenario
-from tests.harness.runner import tests_in
+from tests.harness.runner import named, positive, tests_in
+
+from .random_faults import scenarios
+from .random_faults.hosts import Hosts
+from .random_faults.rounds import Plan
+
+ROUNDS_OF_GROUP: dict[Scenario, int] = {scenarios.random_faults: 20, scenarios.random_faults_with_store: 10}
 
 
 def find_scenarios() -> dict[str, Scenario]:
@@ -22,10 +38,27 @@ def find_scenarios() -> dict[str, Scenario]:
     return found
 
 
-SUITE = Suite(__doc__, find_scenarios(), jobs=3, seconds=60)
+SUITE = Suite(__doc__, named(scenarios.SCENARIOS) | find_scenarios(), jobs=3, seconds=60)
+
+
+def cases_of(case: Case, options: argparse.Namespace) -> list[Case]:
+    if case.scenario not in scenarios.SCENARIOS:
+        return [case]
+    case = case._replace(make_fixture=functools.partial(Hosts, options.binary, timeout_ms=options.timeout))
+    if case.scenario not in ROUNDS_OF_GROUP:
+        return [case]
+    rounds = options.rounds if case.scenario is scenarios.random_faults else options.store_rounds
+    step = ROUNDS_OF_GROUP[case.scenario]
+    plans = [Plan(seed, min(step, rounds - first)) for seed, first in enumerate(range(0, rounds, step), options.seed)]
+    return [case._replace(title=f"{case.title} with {plan}", arguments=[plan]) for plan in plans]
 
 
 def main() -> int:
     runner = Runner(SUITE)
-    runner.parse()
-    return runner.run(runner.cases(Group))
+    add = runner.add_argument
+    add("--rounds", type=positive, default=100, help="of random_faults; each has at least one fault")
+    add("--store-rounds", type=positive, default=50, help="of random_faults_with_store")
+    add("--seed", type=int, default=random.randrange(1_000_000), help="of the first group")
+    add("--timeout", type=positive, default=1000, metavar="MS", help="cluster-node-timeout in network namespaces")
+    options = runner.parse()
+    return runner.run([each for case in runner.cases(Group) for each in cases_of(case, options)])

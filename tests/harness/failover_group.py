@@ -61,6 +61,10 @@ class Member(Server):
         """Its entry of failover-peers."""
         return f"{self.address}@{self.bus_port}"
 
+    def has_address(self, address: str) -> bool:
+        """Only the port counts, so that an entry may spell the host in any way."""
+        return address.endswith(f":{self.port}")
+
     def set_flag(self, option: str, value: object) -> None:
         """The value holds from the next start, and replaces an earlier one."""
         if (flag := f"--{option}") in self.flags:
@@ -162,7 +166,7 @@ class Member(Server):
     def is_master(self) -> bool:
         """Whether it takes itself for the master that may serve."""
         info = self.glance()
-        return info.get("failover_state") == "ok" and info["failover_master"].endswith(f":{self.port}")
+        return info.get("failover_state") == "ok" and self.has_address(info["failover_master"])
 
 
 class Group(Fixture):
@@ -242,8 +246,8 @@ class Group(Fixture):
     def agreed_master(self, among: Sequence[Member] = ()) -> Member | None:
         """The master that all of `among` name, if it is one of them. The default is all present members."""
         among = among or self.present()
-        named = {member.glance().get("failover_master", "").rpartition(":")[2] for member in among}
-        return next((member for member in among if named == {str(member.port)}), None)
+        named = {member.glance().get("failover_master", "") for member in among}
+        return next((member for member in among if all(map(member.has_address, named))), None)
 
     def await_master(self, find: Callable[[], Member | None], what: str) -> Member:
         def is_found() -> bool:
@@ -285,7 +289,8 @@ class Group(Fixture):
             address = sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER_NAME)
         if not isinstance(address, list):
             raise ConnectionError(f"{member.name} names no master: {address!r}")
-        return self.member_at(int(address[1])).open(timeout=timeout)
+        named = b":".join(address).decode()
+        return next(other for other in self.members if other.has_address(named)).open(timeout=timeout)
 
     def ask(self, *words: object) -> Any:
         """The master's reply. The command is sent again if the master changes, so it may run more than once."""

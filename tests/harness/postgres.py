@@ -57,17 +57,18 @@ def has_ended(pid: int) -> bool:
 class Postgres:
     """`settings` are like "fsync=on", which is off otherwise. Every login needs a password.
 
-    `programs` is the folder of another PostgreSQL than Debian's.
+    `programs` is the folder of another PostgreSQL than Debian's. `host` is the address on which it listens.
     """
 
-    def __init__(self, *settings: str, standby_of: "Postgres | None" = None, programs: str = "") -> None:
+    def __init__(self, *settings: str, standby_of: "Postgres | None" = None, programs: str = "",
+                 host: str = HOST) -> None:
         library("postgres").require()
         if not programs:
             POSTGRES.require()
-        self.primary, self.programs = standby_of, programs
+        self.primary, self.programs, self.host = standby_of, programs, host
         self.endings = contextlib.ExitStack()
         self.port = self.endings.enter_context(reserved_ports(1))
-        self.settings = [f"port={self.port}", f"listen_addresses={HOST}", "unix_socket_directories=", "fsync=off",
+        self.settings = [f"port={self.port}", f"listen_addresses={host}", "unix_socket_directories=", "fsync=off",
                          "shared_buffers=16MB", "dynamic_shared_memory_type=mmap", *settings]
         # The user nobody could not enter the directory of a fixture.
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="cobnut-postgres-"))
@@ -108,6 +109,9 @@ class Postgres:
             assert run.returncode == 0, run.stderr
             with open(self.folder / "data/postgresql.conf", "a", encoding="utf-8") as file:
                 file.write(FOR_STREAMS)
+            if self.host != HOST:
+                with open(self.folder / "data/pg_hba.conf", "a", encoding="utf-8") as file:
+                    file.write("host all all samenet scram-sha-256\n")
         with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen([program("postgres", self.programs), "-D", "data",
                                              *(f"--{s}" for s in self.settings)],
@@ -155,7 +159,7 @@ class Postgres:
 
     def address(self, database: str = "postgres", user: str = SUPERUSER) -> str:
         """It lacks the password, which is in `password_file`."""
-        return f"host={HOST} port={self.port} dbname={database} user={user}"
+        return f"host={self.host} port={self.port} dbname={database} user={user}"
 
     def psql(self, database: str = "postgres") -> subprocess.Popen[str]:
         """A session of the superuser, which reads statements from its stdin and ends at the first error."""

@@ -23,6 +23,7 @@ from unittest import SkipTest
 
 from . import maps, resp
 from .fixture import Fixture
+from .ports import HOST
 from .postgres import Postgres
 from .router import Router, Unsent
 from .server import Server
@@ -64,10 +65,10 @@ def fields_of(database: Postgres, table: str) -> str:
 
 
 class Database(Postgres):
-    def __init__(self, fixture: Fixture) -> None:
+    def __init__(self, fixture: Fixture, host: str = HOST) -> None:
         if not are_known_to(fixture.binary):
             raise SkipTest("this server has no stores")
-        super().__init__()
+        super().__init__(host=host)
         # PostgreSQL dies with the thread that has started it, so this thread lasts as long as the fixture.
         self.operator = fixture.endings.enter_context(concurrent.futures.ThreadPoolExecutor(1))
         fixture.endings.enter_context(self)
@@ -201,8 +202,9 @@ class Key:
 class Load:
     """`connect` makes a client that waits so many seconds for a reply. The keys have the hash tags in turn."""
 
-    def __init__(self, database: Database, connect: Callable[[float], Router], tags: Sequence[str] = ("",)) -> None:
-        self.database, self.connect = database, connect
+    def __init__(self, database: Database, connect: Callable[[float], Router], tags: Sequence[str] = ("",),
+                 pause: float = PAUSE_SECONDS) -> None:
+        self.database, self.connect, self.pause = database, connect, pause
         self.keys = {mode: [Key(mode, f"{mode}:{tags[i % len(tags)]}{i}", str(i + 1) if i % 3 else "", i < KEYS // 2)
                             for i in range(KEYS)] for mode in MODES}
         database.sql("".join(f"""INSERT INTO "{key.mode}" VALUES ('{key.name}', '{key.first.value}');"""
@@ -238,7 +240,7 @@ class Load:
     def work(self, keys: Sequence[Key], writes: bool) -> None:
         try:
             with contextlib.closing(self.connect(WAIT_SECONDS if writes else READ_SECONDS)) as router:
-                while not self.stopped.wait(random.uniform(0, 2 * PAUSE_SECONDS)):
+                while not self.stopped.wait(random.uniform(0, 2 * self.pause)):
                     (self.write if writes and random.random() < 0.6 else self.read)(router, random.choice(keys))
         except Exception as error:
             self.problems.append(error)

@@ -5,41 +5,22 @@ Each program gets its mounts in its own namespace, so they end with it. Without 
 from __future__ import annotations
 
 import ctypes
-import fcntl
 import os
-import socket
-import struct
 import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from tests.harness import HOST, WAIT_SECONDS, Fixture, Server, needs, programs
+from tests.harness.namespaces import check, enter_own_network
 from tests.harness.server import READY
 
-CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
+CLONE_NEWNS = 0x20000
 MS_BIND, MS_REC, MS_PRIVATE = 0x1000, 0x4000, 0x40000
-SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 USER = 999  # root becomes this user in the chroot; other users stay who they are
 
 _libc = ctypes.CDLL(None, use_errno=True)
 _unshare, _mount = _libc.unshare, _libc.mount  # looked up now, because the loader's lock is not safe after a fork
-
-
-def check(result: int) -> None:
-    if result != 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-
-
-def enter_own_network() -> None:
-    """From now on this process and its children reach only each other."""
-    user, group = os.geteuid(), os.getegid()
-    check(_unshare(CLONE_NEWNET | (CLONE_NEWUSER if user else 0)))
-    if user:
-        for name, text in ("setgroups", "deny"), ("uid_map", f"{user} {user} 1"), ("gid_map", f"{group} {group} 1"):
-            Path("/proc/self", name).write_text(text, encoding="ascii")
-    with socket.socket() as control:
-        fcntl.ioctl(control, SIOCSIFFLAGS, struct.pack("16sh22x", b"lo", IFF_UP))
 
 
 class Chroot(Fixture):
