@@ -1,5 +1,6 @@
 """Our server and a peer side by side: CPU per operation, memory per key, hits of a cache at its limit, data
-on disk, replicas, clusters, TLS, maps, stores, JSON, Bloom filters, search, compression, the tier and large hosts.
+on disk, replicas, clusters, failover groups, TLS, maps, stores, JSON, Bloom filters, search, compression, the tier
+and large hosts.
 The peer is Debian's redis-server 7.0.15, for TLS valkey-server 8.0.1, or the program that `--peer` names.
 The tier's is memcached.
 
@@ -36,9 +37,9 @@ from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .report import pages, judged
 from .report.figures import Table
 from .report.placed_rows import PlacedRows
-from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, follow, hits, json_rows, large,
-                   log_disk, log_rename, log_replies, log_rows, maps, memory, observe, peaks, replicas, snapshot,
-                   stores, tls, upkeep)
+from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
+                   follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
+                   peaks, replicas, snapshot, stores, tls, upkeep)
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -90,7 +91,8 @@ def row_names() -> list[str]:
             [row[0] for row in hits.ROWS] + exchanges.ROW_NAMES + [row.name for row in upkeep.ROWS] +
             log_replies.ROW_NAMES +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
-            cluster.ROW_NAMES + backups.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
+            cluster.ROW_NAMES + backups.ROW_NAMES + failover.ROW_NAMES + [failover_instructions.NAME] +
+            tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
             crowds.ROW_NAMES + list(peaks.ROWS) +
@@ -280,6 +282,10 @@ class Bench:
                      self.options.restart_keys or 5 * self.keys, self.amount)
         cluster.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)
         backups.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.amount)
+        if self.ours.is_cobnut:
+            failover.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds,
+                         self.amount)
+            failover_instructions.run(self.wanted, self.ours, self.amount)
         if any(map(self.wanted, tls.ROW_NAMES)):
             tls.run(self.wanted, self.ours, self.third_kind() or self.peer, self.options.rounds, self.keys,
                     self.amount)

@@ -26,10 +26,11 @@ ALONE_SECONDS_MAX = 3
 
 
 @contextlib.contextmanager
-def backed(kind: Kind, masters: int, more_options: Sequence[str] = ()) -> Iterator[list[Metered]]:
-    """The last node is the replica of the first."""
+def backed(kind: Kind, masters: int, more_options: Sequence[str] = (), replicas: int = 1,
+           wrapper: Sequence[str] = ()) -> Iterator[list[Metered]]:
+    """The replicas follow the masters in the list. The first of them belongs to the first master."""
     options = [*MASTER_OPTIONS, *more_options, *(["--backup-count", "1"] if kind.is_cobnut else [])]
-    with cluster.started(kind, masters, 1, options) as nodes:
+    with cluster.started(kind, masters, replicas, options, wrapper=wrapper) as nodes:
         settled = {"cluster_backups_missing": "0", "cluster_roster_settled": "1"}
         if kind.is_cobnut:
             until("the replica is a backup", lambda: settled.items() <= nodes[0].info("cluster").items())

@@ -7,6 +7,7 @@ cluster_migrate   the same by CLUSTER MIGRATESLOTS, with SET; the peer has figur
 """
 import concurrent.futures
 import contextlib
+import itertools
 import random
 import statistics
 import subprocess
@@ -35,7 +36,7 @@ def id_of(node: Metered) -> str:
 @contextlib.contextmanager
 def started(kind: Kind, masters: int, replicas: int = 0, options: Sequence[str] = (), core: int | None = None,
             wrapper: Sequence[str] = ()) -> Iterator[list[Metered]]:
-    """The nodes of a cluster that serves: the masters, then a replica for each of the first `replicas`."""
+    """The nodes of a cluster that serves: the masters, then the replicas, which follow the masters in turn."""
     with contextlib.ExitStack() as stack:
         nodes: list[Metered] = []
         for i in range(masters + replicas):
@@ -47,7 +48,7 @@ def started(kind: Kind, masters: int, replicas: int = 0, options: Sequence[str] 
             for other in nodes:
                 other.order("CLUSTER", "MEET", HOST, node.port)
             nodes.append(node)
-        for master, replica in zip(nodes, nodes[masters:]):
+        for master, replica in zip(itertools.cycle(nodes[:masters]), nodes[masters:]):
             until("a replica knows its master", lambda: replica.ask("CLUSTER", "REPLICATE", id_of(master)) == b"OK")
         for node in nodes:
             until("the cluster serves", lambda: "cluster_state:ok" in node.text("CLUSTER", "INFO") and

@@ -1,0 +1,77 @@
+"""User instructions of a failover group's master for a command, 16 at a time: a row of `make bench`.
+
+GET stands beside a single server, and SET beside a cluster's master with `backup-count 1`. A master pays for each of
+its replicas, so both have one and then two. All servers run under callgrind, which counts only at the master and only
+during the load. That includes the work of its bus in that time.
+"""
+import contextlib
+import re
+import subprocess
+from collections.abc import Callable, Iterator
+
+from ..clients import load
+from ..kinds import Kind, Metered
+from ..report import judged
+from . import backups, cluster
+from .failover import new_group
+from .replicas import MASTER_OPTIONS
+
+NAME = "failover_instructions"
+CALLGRIND = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", "--instr-atstart=no"]
+KEYS, OPERATIONS, PIPELINE = 100_000, 192_000, 16
+TIMEOUT_MS = 15_000  # the default of a cluster; callgrind would make a node miss a shorter one
+GET, SET = cluster.COMMANDS
+GET_MUST, SET_MUST = 1.05, 1.0
+
+
+@contextlib.contextmanager
+def group_master(kind: Kind, replicas: int) -> Iterator[Metered]:
+    with new_group(kind) as group:
+        own_flags = {2: ["--failover-vote-only", "yes"]} if replicas == 1 else {}
+        for member in group.prepare(3, MASTER_OPTIONS, own_flags, timeout_ms=TIMEOUT_MS):
+            member.wrapper = CALLGRIND
+            member.start()
+        master = group.await_whole()
+        assert isinstance(master, Metered)
+        yield master
+
+
+@contextlib.contextmanager
+def cluster_master(kind: Kind, replicas: int) -> Iterator[Metered]:
+    with backups.backed(kind, 1, replicas=replicas, wrapper=CALLGRIND) as nodes:
+        yield nodes[0]
+
+
+def count(started: contextlib.AbstractContextManager[Metered], command: list[str], keys: int,
+          operations: int) -> float:
+    with started as server:
+        def instrument(state: str) -> None:
+            subprocess.run(["callgrind_control", f"--instr={state}", str(server.pid)], capture_output=True, check=True)
+
+        server.load_strings(keys, 64)
+        words = load.benchmark(server, command, PIPELINE, operations, keys)
+        instrument("on")
+        load.run(server, words, None)
+        instrument("off")
+        server.terminate()
+        found = re.search(r"Collected : ([1-9]\d*)", server.log())
+        assert found, f"callgrind has counted nothing:\n{server.log()[-2000:]}"
+        return int(found[1]) / operations
+
+
+def run(wanted: Callable[[str], bool], ours: Kind, amount: Callable[[int], int]) -> None:
+    if not wanted(NAME):
+        return
+
+    def line(label: str, mine: float, other: float, must: float) -> None:
+        judged.row(f"{NAME}: {label}", f"{mine:.0f} ({mine / other:.3f}x)", f"{other:.0f}", f"{must}x", "",
+                   judged.verdict(mine / other, must, None))
+
+    operations = load.whole_rounds(amount(OPERATIONS), PIPELINE)
+    sizes = min(KEYS, operations), operations
+    judged.header("instructions at a group's master", "without a group")
+    line("GET, beside a single server", count(group_master(ours, 2), GET, *sizes),
+         count(ours.server(wrapper=CALLGRIND), GET, *sizes), GET_MUST)
+    for replicas, label in (1, "one replica"), (2, "two replicas"):
+        line(f"SET, beside a cluster's master, each with {label}", count(group_master(ours, replicas), SET, *sizes),
+             count(cluster_master(ours, replicas), SET, *sizes), SET_MUST)
