@@ -268,7 +268,7 @@ big:            ## values of 1M elements, strings of 512 MB: how long each step 
 	@$(call BUILD,build,integration_test)
 	COBNUT_TEST_ELEMENTS=$(ELEMENTS) build/integration_test --source-file='*/sizes_*_test.cc'
 
-compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn or cluster
+compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNITS="unit/type/string redis@5", UPDATE=yes, MODE=spawn, cluster or failover
 	@tools/setup run check compat
 	@$(MAKE) --no-print-directory program
 	@redis-compat/run --mode $(MODE) --units "$(UNITS)" --clones $(CLONES) $(if $(UPDATE),--update) $(COMPAT)

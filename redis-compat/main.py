@@ -1,6 +1,7 @@
 """Valkey's own test suite and real clients against a server; ends with one table.
 
-usage: redis-compat/run [--binary build/cobnut] [--mode external|spawn|cluster] [--units "UNIT ..."] [--update] [--tls]
+usage: redis-compat/run [--binary build/cobnut] [--mode external|spawn|cluster|failover] [--units "UNIT ..."]
+                        [--update] [--tls]
 
 The units are those of which the real server passes something (reference/valkey-8.1.1.txt), and the
 clients are the SCRIPTS of clients.py; --units names some of them. What counts is how many names of
@@ -14,6 +15,10 @@ only if --clones has a clone of its repository. RESULTS.md must give a reason fo
 In spawn mode the suite starts the servers: the units of reference/spawn.txt need that, and
 RESULTS_SPAWN.md has their results. In cluster mode it starts clusters: reference/cluster.txt and
 RESULTS_CLUSTER.md.
+
+In failover mode each unit of external mode runs at the master of a failover group, and then through a
+replica's master-port. The run names the tests that only a single server passes. The exit status is 1
+when a test fails only through master-port, or when a unit ends early.
 
 With --tls, in spawn or cluster mode, each unit runs without TLS and then with it. The exit status is 1
 when a test fails only with TLS.
@@ -29,6 +34,7 @@ from typing import List
 
 import clients
 import cluster_suite
+import failover_suite
 import library_suites
 import module_results
 import module_suites
@@ -160,7 +166,7 @@ def arguments():
         prog="redis-compat/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--binary", default=os.path.join(ROOT, "build", "cobnut"))
-    parser.add_argument("--mode", choices=["external", "spawn", "cluster"], default="external")
+    parser.add_argument("--mode", choices=["external", "spawn", "cluster", "failover"], default="external")
     parser.add_argument("--units", default="", help="units and clients, between blanks; all without it")
     parser.add_argument("--clones", nargs="*", default=[], metavar="DIRECTORY",
                         help="git clones with the suites for JSON, Bloom filters and search, in any order")
@@ -177,6 +183,8 @@ def arguments():
     parser.add_argument("--compress-all", action="store_true",
                         help="with --mode external: the same for every string, even if it is short or grows")
     options = parser.parse_args()
+    if options.mode == "failover" and (options.update or options.tls or options.compression):
+        parser.error("--mode failover takes neither --tls nor --compression, and has no results to update")
     if options.compress_all and options.mode != "external":
         parser.error("--compress-all needs --mode external")
     options.compression |= options.compress_all
@@ -202,6 +210,8 @@ def suite_of(options, binary, server, name):
     if options.mode == "cluster":
         other = server if options.mixed_with == "valkey" else options.mixed_with
         return cluster_suite.ClusterSuite(*places, binary, other, options.jobs)
+    if options.mode == "failover":
+        return failover_suite.FailoverSuite(*places, binary)
     if options.mode == "spawn":
         return spawn_suite.SpawnSuite(*places, binary, options.jobs)
     return (cluster_suite.LoneNodeSuite if options.cluster_mode else suite.Suite)(*places, binary)
@@ -211,7 +221,7 @@ def outcomes_of(tests, options, units):
     def outcome(unit):
         return run_unit(tests, options.mode, unit)
 
-    if options.mode == "external":
+    if options.mode in ("external", "failover"):
         return list(map(outcome, units))
     with ThreadPoolExecutor(options.jobs) as pool:
         return list(pool.map(outcome, units))
@@ -232,6 +242,26 @@ def compare_with_tls(options, plain, secured, units):
     print("\n" + table.closing_table(rows))
     print(f"\nWhat each test said: {secured.folder}/logs/UNIT.failed")
     return 1 if any(row.missing for row in rows) else 0
+
+
+def compare_with_master_port(options, direct, forwarded, reference):
+    """Runs the units of `reference` in both copies of the suite. Returns the exit status."""
+    forwarded.is_forwarded = True
+    print("At the master:")
+    at_master = outcomes_of(direct, options, reference)
+    print("Through a replica's master-port:")
+    through_port = outcomes_of(forwarded, options, reference)
+    rows = [table.row_of(outcome.unit, outcome.passed, reference[outcome.unit]) for outcome in at_master]
+    print(f"\nAt the master, beside the real server:\n{table.closing_table(rows)}\n")
+    for text in lost_since_results(rows, table.read_results("external")):
+        print(f"passes only at a single server: {text}")
+    rows = list(map(failover_suite.row_of, at_master, through_port))
+    print(f"\nThrough master-port, beside the master:\n{table.closing_table(rows)}")
+    print(f"\nWhat each test said: {direct.folder}/logs/UNIT.failed, {forwarded.folder}/logs/UNIT.failed")
+    faults = failover_suite.cut_short(at_master + through_port)
+    for text in faults:
+        print(text)
+    return 1 if faults or any(row.missing for row in rows) else 0
 
 
 def main():
@@ -267,6 +297,9 @@ def main():
     if options.tls:
         return compare_with_tls(options, tests, suite_of(options, binary, server, options.mode + "-tls"), wanted)
     units = [unit for unit in order if unit in wanted and unit in reference]
+    if options.mode == "failover":
+        forwarded = suite_of(options, binary, server, "failover-forwarded")
+        return compare_with_master_port(options, tests, forwarded, {unit: reference[unit] for unit in units})
     if options.cluster_mode:  # only those tests count that the real server passes so, too
         for unit, passed in zip(units, passed_of(suite_of(options, server, server, "reference"), options, units)):
             reference[unit] &= passed

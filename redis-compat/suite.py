@@ -45,6 +45,7 @@ PASSED = re.compile(r"[.W]*\[ok\]: (.*) \(\d+ ms\)$")  # some tests print their 
 FAILED = re.compile(r"\[err\]: (.*)$")
 FAILED_TEST = re.compile(r"(.*) in tests/\S+\.tcl$")
 SERVER = "valkey-server"  # as the suite calls it in src/, beside its tools
+SERVER_FLAGS = ["--enable-debug-command", "yes", "--enable-protected-configs", "yes", "--appendonly", "yes"]
 TOOLS = ["valkey-cli", "valkey-benchmark", "valkey-check-aof", "valkey-check-rdb"]
 
 
@@ -174,8 +175,7 @@ class TestedServer(Server):
     """Ours or the reference, with the options that the suite needs."""
 
     def __init__(self, program: str) -> None:
-        flags = ["--enable-debug-command", "yes", "--enable-protected-configs", "yes", "--appendonly", "yes"]
-        super().__init__(program, flags, name="server")
+        super().__init__(program, SERVER_FLAGS, name="server")
 
 
 def base_port():
