@@ -128,8 +128,12 @@ void GroupWorld::lose_most_members() {
   }
   pass(2 * kTimeoutMs);
   if (takes_writes(kTimeoutMs)) return fail("a minority serves");
-  const std::string answer = administer(survivor, admin_request::FoundGroup{});
+  std::string answer = administer(survivor, admin_request::FoundGroup{});
   say(survivor, "FAILOVER TAKEOVER: " + answer);
+  while (answer.find("is loading") != std::string::npos && !has_failed()) {
+    pass(kTimeoutMs / 10);
+    answer = administer(survivor, admin_request::FoundGroup{});
+  }
   if (answer != "OK") return fail("the survivor cannot take over: " + answer);
   counts_.takeovers++;
   forget_writes_after(survivor);

@@ -26,7 +26,8 @@ const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& 
     const bool is_named =
         peer.entry.host == request.host &&
         (request.port == peer.address.port || request.port == peer.address.tls_port);
-    if (request.host.empty() ? node->has(node_flag::kNoFailover) : !is_named) continue;
+    if (request.host.empty() ? node->has(node_flag::kNoFailover) || !peer.is_listed : !is_named)
+      continue;
     if (best == nullptr || peer.report.offset > best->report.offset) best = &peer;
   }
   return best;
@@ -35,7 +36,7 @@ const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& 
 // A master cannot take itself off the list, so its successor does.
 bool is_unlisted_master(const BusContext& bus) {
   const auto is_other = [&](const Peer& peer) {
-    return peer.answers && peer.id != bus.myself().id;
+    return !peer.is_listed || (peer.answers && peer.id != bus.myself().id);
   };
   return bus.myself().has_slots() && !bus.copy.is_deposed() && peers_agree(bus) &&
          std::ranges::all_of(bus.failover.peers, is_other);
@@ -46,8 +47,8 @@ bool is_unlisted_master(const BusContext& bus) {
 std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) {
   if (bus.failover.peers.empty()) begin(bus);
   if (const auto* received = std::get_if<input::Received>(&input)) return receive(bus, *received);
+  has_news_ = true;
   if (std::holds_alternative<input::Tick>(input)) tick(bus);
-  if (std::holds_alternative<BusSettings>(input)) follow_peers_option(bus);
   if (const auto* opened = std::get_if<input::Connected>(&input))
     peer_link_connected(bus, opened->link);
   if (const auto* closed = std::get_if<input::Closed>(&input)) peer_link_closed(bus, closed->link);
@@ -58,7 +59,7 @@ std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) 
 
 void Failover::begin(BusContext& bus) {
   bus.failover.formed_ms = bus.now_ms;
-  follow_peers_option(bus);
+  update_peers(bus);
   const admin_request::ReplicaOf& replicaof = bus.settings.failover.replicaof;
   if (replicaof.host.empty()) return;
   if (!take_replicaof(bus, replicaof).ok())
@@ -76,6 +77,7 @@ std::optional<AdminRequest> Failover::receive(BusContext& bus, const input::Rece
       break;
     case PeerMessage::Kind::kReport:
       take_peer_report(bus, received.link, *header, std::move(message->report));
+      has_news_ |= bus.has_changed;
       break;
     case PeerMessage::Kind::kTakeOver:  // An order that comes late is about an earlier master.
       if (bus.members.find(header->sender) != nullptr && !bus.wants_to_lead &&
@@ -141,10 +143,12 @@ action::Answer Failover::carry_out(BusContext& bus, ManualFailover& manual,
 
 // The node that a replica follows may have become a replica before its successor was in the table.
 void Failover::advance(BusContext& bus) {
-  if (!bus.is_loading) forming_.advance(bus);
-  if (!bus.failover.is_formed()) return;
-  adopt_member_lists(bus);
-  update_table(bus);
+  if (std::exchange(has_news_, false)) {
+    update_peers(bus);
+    if (!bus.is_loading) forming_.advance(bus);
+    if (bus.failover.is_formed()) adopt_member_lists(bus);
+    if (bus.failover.is_formed()) update_table(bus);
+  }
   Node* const owner = bus.slots.owner(0);
   if (owner != nullptr && owner != &bus.myself()) follow(bus, *owner);
 }
@@ -188,7 +192,6 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .only_votes = settings.only_votes,
                        .is_plain_replica = state.replicaof.has_value(),
                        .wants_to_found = state.wants_to_found,
-                       .leads = is_master && bus.copy.term != 0 && !bus.copy.is_deposed(),
                        .knows_master = status_.state == GroupView::State::kOk,
                        .is_ready = status_.readiness == NodeReadiness::kReady,
                        .has_link = !is_master && data.link_down_ms == 0,
@@ -199,6 +202,9 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .master_port = settings.master_port,
                        .token = settings.token};
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
+  if (peers_agree(bus) && state.peers.back().is_listed) return report;
+  for (const auto& node : bus.members.all())
+    if (!node->address.ip.empty()) report.entries[node->id] = entry_of(bus, node->address);
   return report;
 }
 

@@ -36,6 +36,7 @@ class Failover {
 
   Forming forming_;
   GroupStatus status_;
+  bool has_news_ = false;    // An input has come that may concern forming or the table of nodes.
   uint64_t begun_term_ = 0;  // the last term of this master that its shards have followed
 
   // The last handover that this node has ordered, and the epoch of the master at that time.

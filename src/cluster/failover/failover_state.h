@@ -15,6 +15,7 @@ namespace cobnut::cluster {
 // leads to this node itself.
 struct Peer {
   Seed entry;
+  bool is_listed = true;  // If it is false, the option lacks this entry, but a member is there.
 
   // -- The link that carries only peer messages
   LinkId link = 0;  // 0 if there is none

@@ -75,7 +75,7 @@ void leave_group(BusContext& bus) {
   bus.copy.is_ruled = bus.copy.is_outdated = bus.copy.has_settled = false;
   bus.copy.deposed_ms = kNever;
   bus.copy.own_messages.clear();
-  bus.failover.membership = {};
+  bus.failover.membership = {.replaced = {bus.failover.membership.group}};
   bus.note("This node has left its failover group. Its id is " + myself.id.text());
   bus.changed();
 }
@@ -94,8 +94,8 @@ const Peer* peer_of_successor_group(const BusContext& bus) {
 const Peer* peer_in_group(const BusContext& bus) {
   const auto rank = [&](const Peer& peer) {
     const MembershipRecord& theirs = peer.report.membership;
-    return std::tuple(theirs.group == bus.failover.membership.group, peer.report.leads,
-                      peer.report.knows_master, theirs.members.version);
+    return std::tuple(theirs.group == bus.failover.membership.group, peer.report.knows_master,
+                      theirs.members.version);
   };
   const Peer* best = nullptr;
   for (const Peer& peer : bus.failover.peers) {
@@ -152,6 +152,7 @@ Status found_group_alone(BusContext& bus) {
   if (!bus.can_save) return Error{"This member cannot save its cluster-config-file"};
   for (const Peer& peer : bus.failover.peers) {
     if (!peer.answers || !is_in_own_group(bus, peer) || peer.id == bus.myself().id) continue;
+    if (bus.copy.term != 0 && peer.master == bus.myself().id) continue;  // Its data are from here.
     const BackupMessage* const status = fresh_status(bus, peer.id);
     const bool has_more =
         peer.report.has_keys &&
@@ -187,7 +188,9 @@ void Forming::advance(BusContext& bus) {
     bus.warn("The group has no master, and no write to lose. So the peers form a new group");
     leave_group(bus);
   }
-  if (!bus.failover.is_formed()) seek_group(bus);
+  if (bus.failover.is_formed()) return;
+  update_peers(bus);
+  seek_group(bus);
 }
 
 // A founder that has served nothing keeps its keys, and founds the next group too.
@@ -195,7 +198,8 @@ bool Forming::should_start_over(const BusContext& bus) {
   const auto is_void = [&](const Peer& peer) {
     const PeerReport& report = peer.report;
     const bool has_keys = report.has_keys && report.membership.stage != FormingStage::kFounded;
-    return peer.answers && !has_keys && !report.loads && !report.knows_master;
+    return peer.answers && is_reachable(bus, peer) && !has_keys && !report.loads &&
+           !report.knows_master;
   };
   const bool has_keys = bus.replication.has_keys && !bus.failover.is_untried();
   const bool has_nothing = bus.failover.is_formed() && !has_keys && !bus.replication.syncs &&
@@ -226,7 +230,8 @@ void Forming::approach(BusContext& bus, const Peer& member) {
     if (is_stage_on_disk(bus)) join_group(bus, member);
     return;
   }
-  const bool has_own_keys = bus.replication.has_keys && !state.replicaof;
+  const bool has_own_keys =
+      bus.replication.has_keys && !state.replicaof && !contains(state.membership.replaced, group);
   if (has_own_keys && bus.settings.keeps(Safeguard::kRestoredStops)) {
     obstacle_ = "This server has keys of its own, but " + member.label() +
                 " is in a failover group, which would replace them. To join that group, empty "
@@ -235,7 +240,7 @@ void Forming::approach(BusContext& bus, const Peer& member) {
     bus.actions->refusal = obstacle_;
   } else if (bus.replication.has_keys && member.report.peers != state.peers_text) {
     obstacle_ = member.label() + " is in a group that has other failover-peers";
-  } else if (member.report.leads) {
+  } else if (member.report.knows_master) {
     set_stage(bus, FormingStage::kAccepts, group);
   } else {
     obstacle_ = "The group of " + member.label() + " has no master";

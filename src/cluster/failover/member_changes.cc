@@ -29,6 +29,17 @@ void place_at(BusContext& bus, Node& node, const Peer& peer) {
   bus.changed();
 }
 
+// The option of this node may lack a member, so the address of that comes from another member.
+void take_entries(BusContext& bus, const PeerReport& report) {
+  for (const auto& [id, entry] : report.entries) {
+    Node* const node = bus.members.find(id.bytes());
+    if (node == nullptr || !node->address.ip.empty()) continue;
+    node->address = {.ip = entry.host, .bus_port = entry.bus_port};
+    node->address.set_ports(bus.settings.has_tls, entry.port, 0);
+    bus.changed();
+  }
+}
+
 // Returns the nodes that the table must have.
 NodeIds needed_nodes(const BusContext& bus) {
   NodeIds needed = {bus.myself().head().id};
@@ -38,7 +49,7 @@ NodeIds needed_nodes(const BusContext& bus) {
   if (bus.copy.roster != nullptr && bus.copy.roster->group == bus.failover.membership.group)
     for (const NodeId& id : bus.copy.roster->witnesses()) add_once(needed, id);
   for (const Peer& peer : bus.failover.peers) {
-    if (!is_reachable(bus, peer) || !is_in_own_group(bus, peer)) continue;
+    if (!peer.is_listed || !is_reachable(bus, peer) || !is_in_own_group(bus, peer)) continue;
     add_once(needed, peer.id);
     add_once(needed, peer.master);
   }
@@ -68,7 +79,8 @@ void add_newcomers(const BusContext& bus, NodeIds& members) {
     };
     if (!bus.settings.keeps(Safeguard::kReplacement) && std::ranges::any_of(members, is_replaced))
       continue;
-    if (std::erase_if(members, is_replaced) > 0 || peers_agree(bus)) members.push_back(peer.id);
+    if (std::erase_if(members, is_replaced) > 0 || (peer.is_listed && peers_agree(bus)))
+      members.push_back(peer.id);
   }
 }
 
@@ -76,6 +88,7 @@ void add_newcomers(const BusContext& bus, NodeIds& members) {
 void drop_unlisted(const BusContext& bus, NodeIds& members) {
   NodeIds listed = {bus.myself().id};
   for (const Peer& peer : bus.failover.peers) {
+    if (!peer.is_listed) continue;
     const auto holder = std::ranges::find_if(members, [&](const NodeId& id) {
       return peer.answers ? peer.id == id : has_address_of(bus, id, peer);
     });
@@ -126,7 +139,9 @@ void update_table(BusContext& bus) {
   for (const NodeId& id : needed) node_of_group(bus, id);
   for (const Peer& peer : bus.failover.peers) {
     Node* const node = bus.members.find(peer.id.bytes());
-    if (peer.answers && node != nullptr && is_in_own_group(bus, peer)) place_at(bus, *node, peer);
+    if (!peer.answers || node == nullptr || !is_in_own_group(bus, peer)) continue;
+    place_at(bus, *node, peer);
+    take_entries(bus, peer.report);
   }
   for (size_t i = bus.members.others().size(); i-- > 0 && !bus.is_loading;) {
     Node& node = *bus.members.others()[i];
@@ -138,7 +153,7 @@ void update_table(BusContext& bus) {
 
 bool peers_agree(const BusContext& bus) {
   return std::ranges::all_of(bus.failover.peers, [&](const Peer& peer) {
-    return !peer.answers || peer.report.peers == bus.failover.peers_text;
+    return !peer.is_listed || !peer.answers || peer.report.peers == bus.failover.peers_text;
   });
 }
 

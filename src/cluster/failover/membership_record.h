@@ -37,7 +37,10 @@ struct MembershipRecord {
   Stage stage = Stage::kAlone;
   NodeId group;         // unless it is alone
   MemberLists members;  // It has lists exactly from the stage kFounded on.
-  NodeIds replaced;     // the groups that FAILOVER TAKEOVER has ended before this one, oldest first
+
+  // The groups that FAILOVER TAKEOVER has ended before this one, oldest first. A server that is in no
+  // group keeps the one that it has left here.
+  NodeIds replaced;
 
   bool is_formed() const { return stage >= Stage::kFounded; }
   bool is_in(const NodeId& id) const { return is_formed() && group == id; }

@@ -30,17 +30,37 @@ void dial_peer(BusContext& bus, Peer& peer) {
 
 }  // namespace
 
-void follow_peers_option(BusContext& bus) {
+Seed entry_of(const BusContext& bus, const NodeAddress& address) {
+  return {address.ip, address.first_port(bus.settings.has_tls), address.bus_port};
+}
+
+void update_peers(BusContext& bus) {
   FailoverState& state = bus.failover;
+  const std::vector<Seed>& listed = bus.settings.failover.peers;
+  std::vector<Seed> entries = listed;
+  for (const auto& node : bus.members.all()) {
+    const auto leads_there = [&](const Seed& entry) {
+      return entry.host == node->address.ip && entry.bus_port == node->address.bus_port;
+    };
+    if (state.is_formed() && !node->address.ip.empty() &&
+        std::ranges::none_of(entries, leads_there))
+      entries.push_back(entry_of(bus, node->address));
+  }
+  const auto is_listed = [](const Peer& peer) { return peer.is_listed; };
+  if (std::ranges::equal(entries, state.peers, {}, {}, &Peer::entry) &&
+      static_cast<size_t>(std::ranges::count_if(state.peers, is_listed)) == listed.size())
+    return;
+
   std::vector<Peer> before = std::exchange(state.peers, {});
-  std::set<std::string> sorted;
-  for (const Seed& entry : bus.settings.failover.peers) {
+  for (const Seed& entry : entries) {
     const auto kept = std::ranges::find(before, entry, &Peer::entry);
     state.peers.push_back(kept != before.end() ? std::exchange(*kept, {}) : Peer{entry});
-    sorted.insert(state.peers.back().label() + "@" + std::to_string(entry.bus_port));
+    state.peers.back().is_listed = state.peers.size() <= listed.size();
   }
   for (const Peer& dropped : before)
     if (dropped.link != 0) bus.actions->closes.push_back(dropped.link);
+  std::set<std::string> sorted;
+  for (const Seed& entry : listed) sorted.insert(entry_text(entry));
   state.peers_text.clear();
   for (const std::string& entry : sorted) state.peers_text += entry + ",";
 }

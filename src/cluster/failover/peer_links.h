@@ -7,8 +7,12 @@
 
 namespace cobnut::cluster {
 
-// Makes `bus.failover.peers` follow the option. An entry that stays keeps its link and its report.
-void follow_peers_option(BusContext& bus);
+// Makes `bus.failover.peers` the entries of the option, and then the addresses of the other nodes in
+// the table. An entry that stays keeps its link and its report.
+void update_peers(BusContext& bus);
+
+// Returns the entry that leads to this address.
+Seed entry_of(const BusContext& bus, const NodeAddress& address);
 
 // Connects and asks, at each tick. `is_urgent` means that this node waits for news.
 void maintain_peer_links(BusContext& bus, bool is_urgent);

@@ -1,9 +1,11 @@
 #include "cluster/failover/peer_message.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/numbers.h"
 #include "cluster/bus_message.h"
+#include "cluster/nodes_text.h"
 #include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
@@ -15,9 +17,9 @@ constexpr size_t kPeerMessageBytesMax = 64 << 10;
 constexpr bool PeerReport::*kReportFlags[] = {
     &PeerReport::loads,          &PeerReport::has_keys,
     &PeerReport::only_votes,     &PeerReport::is_plain_replica,
-    &PeerReport::wants_to_found, &PeerReport::leads,
-    &PeerReport::knows_master,   &PeerReport::is_ready,
-    &PeerReport::has_link,       &PeerReport::can_lose_one};
+    &PeerReport::wants_to_found, &PeerReport::knows_master,
+    &PeerReport::is_ready,       &PeerReport::has_link,
+    &PeerReport::can_lose_one};
 
 std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;
@@ -29,6 +31,8 @@ std::string write_report(const PeerReport& report) {
                      " " + std::to_string(report.master_port) + " " + report.token + " ";
   for (const auto& [name, checksum] : report.fingerprints)
     text += name + "=" + std::to_string(checksum) + ",";
+  text += " ";
+  for (const auto& [id, entry] : report.entries) text += id.text() + "=" + entry_text(entry) + ",";
   return text;
 }
 
@@ -40,6 +44,24 @@ bool read_fingerprints(Bytes text, std::map<std::string, uint64_t>* fingerprints
     if (!checksum || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != Bytes::npos)
       return false;
     fingerprints->emplace(name, *checksum);
+  }
+  return true;
+}
+
+// A host reaches nodes.conf, the server log and clients. An IPv6 address has no brackets here.
+bool read_entries(Bytes text, std::map<NodeId, Seed>* entries) {
+  while (!text.empty()) {
+    const Bytes id = cut_field(&text, '=');
+    const Bytes place = cut_field(&text, '@');
+    const Bytes host = place.substr(0, place.rfind(':'));
+    const uint64_t port =
+        parse_uint(place.substr(std::min(place.size(), host.size() + 1))).value_or(0);
+    const uint64_t bus_port = parse_uint(cut_field(&text, ',')).value_or(0);
+    if (!is_node_id(id) || host.empty() || !is_host_text(host) || port == 0 || bus_port == 0 ||
+        std::max(port, bus_port) > UINT16_MAX)
+      return false;
+    (*entries)[NodeId(id)] = {std::string(host), static_cast<uint16_t>(port),
+                              static_cast<uint16_t>(bus_port)};
   }
   return true;
 }
@@ -64,12 +86,17 @@ std::optional<PeerReport> read_report(Bytes text) {
   report.sentinel_port = static_cast<uint16_t>(number(UINT16_MAX));
   report.master_port = static_cast<uint16_t>(number(UINT16_MAX));
   report.token = word();
-  if (!is_valid || !is_node_id(report.token) || !read_fingerprints(word(), &report.fingerprints))
+  if (!is_valid || !is_node_id(report.token) || !read_fingerprints(word(), &report.fingerprints) ||
+      !read_entries(word(), &report.entries))
     return std::nullopt;
   return report;
 }
 
 }  // namespace
+
+std::string entry_text(const Seed& entry) {
+  return entry.host + ":" + std::to_string(entry.port) + "@" + std::to_string(entry.bus_port);
+}
 
 std::string write_peer_message(const PeerMessage& message) {
   const std::string text =

@@ -5,7 +5,9 @@
 //
 // Only a report has more. It consists of these words, with one space between them:
 //
-//   membership peers flags history offset sentinel-port master-port token name=checksum,...
+//   membership peers flags history offset sentinel-port master-port token fingerprints entries
+//
+// The last two are lists of the form "name=checksum," and "id=host:port@bus-port,".
 //
 // Bit i of the flags is entry i of kReportFlags. A reader passes over further words and bits.
 #pragma once
@@ -15,6 +17,7 @@
 #include <string>
 
 #include "cluster/failover/membership_record.h"
+#include "config/seeds.h"
 
 namespace cobnut::cluster {
 
@@ -27,7 +30,6 @@ struct PeerReport {
   bool only_votes = false;
   bool is_plain_replica = false;  // It has `replicaof`, and is in no group.
   bool wants_to_found = false;    // It has got REPLICAOF NO ONE as a plain replica.
-  bool leads = false;             // It is the master of its group, and was elected in this process.
   bool knows_master = false;      // Its group has a master that may serve.
   bool is_ready = false;
   bool has_link = false;      // Its replication link is up.
@@ -38,6 +40,9 @@ struct PeerReport {
   uint16_t sentinel_port = 0, master_port = 0;
   std::string token;
   std::map<std::string, uint64_t> fingerprints;
+
+  // Where the nodes of its group are. It tells that while their failover-peers may lack one.
+  std::map<NodeId, Seed> entries;
 
   bool operator==(const PeerReport&) const = default;
 };
@@ -54,6 +59,8 @@ struct PeerMessage {
 
   bool operator==(const PeerMessage&) const = default;
 };
+
+std::string entry_text(const Seed& entry);  // "host:port@bus-port"
 
 // REQUIRES: no text has a space, and the names of fingerprints consist of a-z, 0-9 and dashes.
 std::string write_peer_message(const PeerMessage& message);
