@@ -44,7 +44,8 @@ const Option kClusterTable[] = {
      .field = &Options::cluster_node_timeout,
      .unit = OptionUnit::kMilliseconds,
      .runtime = true,
-     .doc = "Milliseconds of silence after which a node counts as failing."},
+     .doc = "Milliseconds of silence after which a node counts as failing. In a failover group "
+            "the default is 3000."},
     {.table = "redis",
      .name = "cluster-ping-interval",
      .field = &Options::cluster_ping_interval,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "config/failover_options.h"
 #include "config/map_fields.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
@@ -59,20 +60,21 @@ std::string trap_in(Bytes text) {
   return {};
 }
 
-void check_cluster_mode(ConfigLoader& loader) {
+void check_bus(ConfigLoader& loader) {
   const Options& options = loader.options;
-  if (!options.replicaof.empty())
+  const std::string node =
+      options.cluster_enabled ? "a node of a cluster" : "a member of a failover group";
+  if (options.cluster_enabled && !options.replicaof.empty())
     loader.refuse("replicaof", "a node of a cluster gets its master by CLUSTER REPLICATE");
   const Bytes port = options.tls_cluster ? "tls-port" : "port";
   if (options.port_for_nodes() == 0) {
-    loader.refuse(port, options.tls_port == 0
-                            ? "a node of a cluster needs a TCP port"
-                            : "a node of a cluster needs a plain port, or tls-cluster yes");
+    loader.refuse(port, options.tls_port == 0 ? node + " needs a TCP port"
+                                              : node + " needs a plain port, or tls-cluster yes");
   }
   if (options.cluster_port == 0 && options.port_for_nodes() + kBusPortOffset > UINT16_MAX)
     loader.refuse(port, "the cluster bus needs this port + 10000: lower it, or set cluster-port");
   if (options.cluster_config_file.empty())
-    loader.refuse("cluster-config-file", "a node of a cluster needs this file");
+    loader.refuse("cluster-config-file", node + " needs this file");
 }
 
 }  // namespace
@@ -156,6 +158,11 @@ void ConfigLoader::add_redis_save() {
                   kRedisSave + "; write save \"\" to have none");
 }
 
+void ConfigLoader::add_group_defaults() {
+  if (!names(*find_option("cluster-node-timeout")))
+    options.cluster_node_timeout = kGroupNodeTimeoutMs;
+}
+
 void ConfigLoader::finish() {
   std::vector<std::pair<size_t, std::string>> refusals;
   for (const Option* option : order_) {
@@ -172,7 +179,10 @@ void ConfigLoader::finish() {
     problems.insert(problems.begin() + static_cast<ptrdiff_t>(refusals[i].first + i),
                     std::move(refusals[i].second));
   }
-  if (options.cluster_enabled) check_cluster_mode(*this);
+  if (options.has_failover_group()) add_group_defaults();
+  if (options.has_bus()) check_bus(*this);
+  for (const FailoverProblem& problem : failover_problems(options))
+    refuse(problem.option, problem.why);
   if (const Bytes name = backups_without_cluster(options); !name.empty())
     refuse(name, kBackupsNeedCluster);
   if (!options.aclfile.empty() && !users.empty()) {

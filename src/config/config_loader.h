@@ -65,6 +65,8 @@ struct ConfigLoader {
   // A redis.conf without a `save` line has Redis's save points: its writer relies on them.
   // REQUIRES: all is read.
   void add_redis_save();
+  // Sets the defaults that differ in a failover group. REQUIRES: all is read.
+  void add_group_defaults();
   // What only the whole can tell: values that are refused, and those without effect. The problems
   // stand in the order of reading.
   void finish();

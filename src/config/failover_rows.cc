@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/seeds.h"
 
@@ -55,6 +56,8 @@ const Option kFailoverRows[] = {
      .field = &Options::sentinel_requirepass,
      .runtime = true,
      .ours = true,
+     .secret = true,
+     .check = check_requirepass,
      .doc = "Password of sentinel-port; empty: none."},
 };
 

@@ -252,8 +252,8 @@ TEST_CASE("help all names every option") {
 }
 
 TEST_CASE("only a cluster has backups") {
-  CHECK(flag_error({"--backup-count", "1"}).ends_with("set cluster-enabled yes"));
-  CHECK(flag_error({"--async-backup-count", "1"}).ends_with("set cluster-enabled yes"));
+  CHECK(flag_error({"--backup-count", "1"}).ends_with("or failover-peers"));
+  CHECK(flag_error({"--async-backup-count", "1"}).ends_with("or failover-peers"));
   CHECK(flag_error({"--backup-count", "1", "--cluster-enabled", "yes"}).empty());
   CHECK(flag_error({"--backup-count", "1", "--try-cluster", "3"}).empty());
 }

@@ -4,6 +4,7 @@
 #include "base/header_lines.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/failover_options.h"
 #include "config/map_fields.h"
 #include "config/tier_checks.h"
 
@@ -74,9 +75,9 @@ std::string map_problem(const MapDefinition& map, const Options& options) {
     return "the server has no tier: start it with tier-dir and tier-size";
   if (map.appendfsync && strength_of(*map.appendfsync) > strength_of(options.appendfsync))
     return "its appendfsync is stronger than the server's: raise the server's option appendfsync";
-  if (map.backup_count > options.backup_count)
+  if (map.backup_count > backup_count_of(options))
     return "its backup-count is above the server's: raise the server's option backup-count";
-  if (!map.persistence && options.backup_count > 0) {
+  if (!map.persistence && backup_count_of(options) > 0) {
     return "persistence must be on while the server's backup-count is above 0, since a backup "
            "must restart with all keys";
   }
@@ -109,7 +110,7 @@ void add_warnings(const MapDefinition& map, const Options& options,
         "it refuses writes when it is full, since maxmemory-policy is noeviction: set eviction");
   if (!options.appendonly && (!map.persistence || map.appendfsync))
     warning("persistence and appendfsync have no effect while appendonly is no");
-  if (map.backup_count > 0 && map.backup_count < options.backup_count)
+  if (map.backup_count > 0 && map.backup_count < backup_count_of(options))
     warning(
         "its replies wait for as many synchronous replicas as the server's: only backup-count 0 "
         "waits less");
@@ -119,7 +120,7 @@ void add_warnings(const MapDefinition& map, const Options& options,
       map.store_tuning.max_stale_ms != StoreTuning{}.max_stale_ms)
     warning("max-stale has no effect without follow = true");
   if (!map.store.kind.empty() && map.store.write == StoreWrite::kBehind && !options.appendonly &&
-      options.backup_count == 0)
+      backup_count_of(options) == 0)
     warning(
         "a crash loses the writes that its store lacks, unless a replica has them: set appendonly "
         "yes");

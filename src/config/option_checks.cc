@@ -40,7 +40,7 @@ bool is_hostname_character(char c) {
 }  // namespace
 
 Bytes backups_without_cluster(const Options& options) {
-  if (options.cluster_enabled) return {};
+  if (options.has_bus()) return {};
   if (options.backup_count > 0) return "backup-count";
   return options.async_backup_count > 0 ? "async-backup-count" : "";
 }

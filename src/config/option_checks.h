@@ -18,11 +18,12 @@ constexpr Bytes kLogNameTaken =
     "not "
     "rename this folder: it is that of Redis's files";
 
-constexpr Bytes kBackupsNeedCluster = "only a cluster has backups: set cluster-enabled yes";
+constexpr Bytes kBackupsNeedCluster =
+    "only a cluster has backups, or a failover group: set cluster-enabled yes, or failover-peers";
 
 constexpr int kBusPortOffset = 10'000;  // from `port` to the cluster bus, without cluster-port
 
-// The option that asks for backups although the server is no node of a cluster; empty: none.
+// The option that asks for backups although the server has no bus; empty: none.
 Bytes backups_without_cluster(const Options& options);
 
 std::string check_bind(std::string& text);

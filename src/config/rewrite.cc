@@ -49,6 +49,13 @@ ConfigLoader read_again(Bytes text, const ConfigSource& source) {
   return loader;
 }
 
+// The same for a server with `options`, whose failover-peers the text may still lack.
+ConfigLoader read_again(Bytes text, const ConfigSource& source, const Options& options) {
+  ConfigLoader loader = read_again(text, source);
+  if (options.has_failover_group()) loader.add_group_defaults();
+  return loader;
+}
+
 std::vector<const Option*> different(const Options& a, const Options& b) {
   std::vector<const Option*> found;
   for (const Option& option : option_table()) {
@@ -172,7 +179,7 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
                                      const Options& options, const WantedUsers* users) {
   const Bytes mark = Bytes(text).starts_with(kByteOrderMark) ? kByteOrderMark : Bytes();
   const Bytes plain = Bytes(text).substr(mark.size());
-  const ConfigLoader before = read_again(text, source);
+  const ConfigLoader before = read_again(text, source, options);
   if (!before.problems.empty())
     return Error{"the file has errors: " + printable(before.problems[0])};
   std::string changed(mark);
@@ -182,12 +189,12 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
   } else {
     const std::string conf = replace_conf_lines(plain, before.options, options);
     changed += users == nullptr ? conf : with_user_lines(conf, source, *users);
-    add_conf_lines(changed, read_again(changed, source), options);
+    add_conf_lines(changed, read_again(changed, source, options), options);
   }
   if (changed.size() > kConfigFileMax)
     return Error{"it would be larger than 1 MiB; so many users need an aclfile"};
   // Some values cannot be written: TOML has only UTF-8.
-  const ConfigLoader after = read_again(changed, source);
+  const ConfigLoader after = read_again(changed, source, options);
   if (!after.problems.empty())
     return Error{"it would have errors: " + printable(after.problems[0])};
   const auto wrong = different(after.options, options);

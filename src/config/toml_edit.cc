@@ -244,6 +244,7 @@ std::string toml_value(const Options& options, const Option& option) {
 std::string rewritten_toml(Bytes text, const Options& options) {
   ConfigLoader loader;
   read_toml(text, "", loader);
+  if (options.has_failover_group()) loader.add_group_defaults();
   const toml::parse_result parsed = toml::parse(text);
   ASSERT(loader.problems.empty() && parsed);
   Editor editor(text, parsed.table());

@@ -18,7 +18,7 @@ constexpr rlim_t kDescriptorsOfProcess = 32;
 constexpr rlim_t kDescriptorsForPeers = 64;
 
 rlim_t other_connections(const Options& options) {
-  return kDescriptorsForPeers + (options.cluster_enabled ? cluster::BusSockets::kLinksMax : 0) +
+  return kDescriptorsForPeers + (options.has_bus() ? cluster::BusSockets::kLinksMax : 0) +
          (options.sentinel_port != 0 ? sentinel::SentinelPort::kClientsMax : 0) +
          (options.http_port != 0 ? http::HttpPort::kConnectionsMax : 0);
 }
@@ -36,7 +36,7 @@ rlim_t raise_descriptor_limit(rlim_t needed) {
 }  // namespace
 
 int64_t room_for_clients(const Options& options, size_t threads) {
-  const rlim_t watches = options.cluster_enabled ? threads : 0;       // io/socket_watch.h
+  const rlim_t watches = options.has_bus() ? threads : 0;             // io/socket_watch.h
   const rlim_t of_tier = options.tier_dir.empty() ? 0 : 1 + threads;  // its file, and eventfds
   const rlim_t own = of_tier + kDescriptorsOfProcess + kDescriptorsForFiles +
                      descriptors_per_loop() * threads + watches;

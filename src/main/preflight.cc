@@ -59,7 +59,7 @@ Status try_descriptors(const Options& options) {
 Status try_ports(const Options& options) {
   if (options.port != 0 && options.port == options.tls_port)
     return Error{"port and tls-port are the same: for TLS alone, set port 0"};
-  if (!options.cluster_enabled) return Ok{};
+  if (!options.has_bus()) return Ok{};
   const int64_t bus = cluster::bus_port_of(options);
   if (bus != options.port && bus != options.tls_port) return Ok{};
   return Error{"the cluster bus and the clients both have port " + std::to_string(bus) +
@@ -96,7 +96,7 @@ Status try_bind(const Options& options) {
       return Error{"bind: " + *twin + " and " + host + " overlap: keep one of them"};
     found.push_back(host);
   }
-  if (!found.empty() || (!options.unixsocket.empty() && !options.cluster_enabled)) return Ok{};
+  if (!found.empty() || (!options.unixsocket.empty() && !options.has_bus())) return Ok{};
   return Error{"bind: none of its addresses exists, so there is nothing to listen on"};
 }
 
@@ -120,7 +120,7 @@ Status try_tls(const Options& options) {
 
 Status try_nodes_file(const Options& options) {
   const std::string& path = options.cluster_config_file;
-  if (!options.cluster_enabled) return cluster::check_start_outside_cluster(path);
+  if (!options.has_bus()) return cluster::check_start_outside_cluster(path);
   if (const int error = error_of_creating(path); error != 0)
     return Error{"cluster-config-file: cannot write " + path + ": " + strerror(error)};
   if (access(path.c_str(), F_OK) != 0) return Ok{};

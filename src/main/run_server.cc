@@ -40,6 +40,7 @@
 #include "cluster/runtime/nodes_file.h"
 #include "command_api/table.h"
 #include "config/config_command.h"
+#include "config/failover_options.h"
 #include "config/log_options.h"
 #include "config/option_checks.h"
 #include "config/seeds.h"
@@ -141,6 +142,8 @@ void explain_threads(const Options& options, size_t threads, size_t cpus) {
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {
   AppendOnlyLog& aof = services.keeper;
+  if (const auto problems = failover_problems(before, after); !problems.empty())
+    return config_set_failed(problems[0].option, problems[0].why);
   if (const Bytes name = backups_without_cluster(after); !name.empty())
     return config_set_failed(name, kBackupsNeedCluster);
   if (!after.cluster_seeds.empty() && !after.cluster_enabled)

@@ -10,6 +10,7 @@
 #include "base/machine_memory.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/failover_options.h"
 #include "config/option_table.h"
 #include "io/sockets.h"
 #include "io/tls.h"
@@ -235,9 +236,9 @@ void MasterLink::ask(Stage stage) {
     case Stage::kPing:
       return send({"PING"});
     case Stage::kAuth:
-      if (options_.masterauth.empty()) return ask(Stage::kPort);
-      if (options_.masteruser.empty()) return send({"AUTH", options_.masterauth});
-      return send({"AUTH", options_.masteruser, options_.masterauth});
+      if (master_password(options_).empty()) return ask(Stage::kPort);
+      if (options_.masteruser.empty()) return send({"AUTH", master_password(options_)});
+      return send({"AUTH", options_.masteruser, master_password(options_)});
     case Stage::kPort: {
       const bool names_tls = options_.tls_replication && options_.tls_port != 0;
       const int64_t own_port = names_tls ? options_.tls_port : options_.port;

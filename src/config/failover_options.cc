@@ -1,0 +1,87 @@
+#include "config/failover_options.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "config/option_checks.h"
+#include "config/seeds.h"
+
+namespace cobnut {
+namespace {
+
+int64_t members_of(const Options& options) {
+  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);
+  return peers.ok() ? std::ssize(*peers) : 0;
+}
+
+std::vector<FailoverProblem> problems_outside_group(const Options& options) {
+  const std::pair<Bytes, bool> uses[] = {
+      {"failover-vote-only", options.failover_vote_only},
+      {"master-port", options.master_port != 0},
+      {"sentinel-port", options.sentinel_port != 0},
+      {"sentinel-master-name", options.sentinel_master_name != Options().sentinel_master_name},
+      {"sentinel-requirepass", !options.sentinel_requirepass.empty()}};
+  std::vector<FailoverProblem> problems;
+  for (const auto& [option, is_set] : uses) {
+    if (is_set) problems.push_back({option, "only a failover group has it: set failover-peers"});
+  }
+  return problems;
+}
+
+// main/preflight.cc compares the other ports with each other.
+void add_port_problems(const Options& options, std::vector<FailoverProblem>& problems) {
+  const int64_t bus =
+      options.cluster_port != 0 ? options.cluster_port : options.port_for_nodes() + kBusPortOffset;
+  std::vector<std::pair<Bytes, int64_t>> taken = {{"port", options.port},
+                                                  {"tls-port", options.tls_port},
+                                                  {"http-port", options.http_port},
+                                                  {"the cluster bus", bus}};
+  const std::pair<Bytes, int64_t> own[] = {{"master-port", options.master_port},
+                                           {"sentinel-port", options.sentinel_port}};
+  for (const auto& [option, port] : own) {
+    const auto other = std::ranges::find(taken, port, &std::pair<Bytes, int64_t>::second);
+    if (port != 0 && other != taken.end())
+      problems.push_back({option, std::string(other->first) + " has the same port: set another"});
+    taken.emplace_back(option, port);
+  }
+}
+
+}  // namespace
+
+Bytes master_password(const Options& options) {
+  const bool falls_back = options.masterauth.empty() && options.has_failover_group();
+  return falls_back ? options.requirepass : options.masterauth;
+}
+
+int64_t backup_count_of(const Options& options) {
+  if (options.backup_count > 0 || !options.has_failover_group()) return options.backup_count;
+  return (members_of(options) - 1) / 2;
+}
+
+std::vector<FailoverProblem> failover_problems(const Options& options) {
+  if (!options.has_failover_group()) return problems_outside_group(options);
+  std::vector<FailoverProblem> problems;
+  const auto refuse_if = [&](bool is_wrong, Bytes option, Bytes why) {
+    if (is_wrong) problems.push_back({option, std::string(why)});
+  };
+  refuse_if(options.cluster_enabled, "failover-peers",
+            "a node of a cluster cannot be in a failover group: set cluster-enabled no");
+  refuse_if(!options.replica_read_only, "replica-read-only",
+            "a replica in a failover group takes no writes, since it may become the master");
+  refuse_if(options.backup_count >= members_of(options), "backup-count",
+            "it must be less than the number of failover-peers");
+  refuse_if(options.async_backup_count > 0, "async-backup-count",
+            "each member of a failover group is a copy: add one to failover-peers instead");
+  refuse_if(options.failover_vote_only && !options.replicaof.empty(), "replicaof",
+            "a member with failover-vote-only holds no keys, so it follows no master");
+  add_port_problems(options, problems);
+  return problems;
+}
+
+std::vector<FailoverProblem> failover_problems(const Options& before, const Options& after) {
+  if (before.has_failover_group() == after.has_failover_group()) return failover_problems(after);
+  return {{"failover-peers", "a server begins or ends being a member only at a restart"}};
+}
+
+}  // namespace cobnut

@@ -1,0 +1,30 @@
+// What the options mean for a member of a failover group, and whether they fit together. Pure, any
+// thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "config/options.h"
+
+namespace cobnut {
+
+constexpr int64_t kGroupNodeTimeoutMs = 3000;  // the default of cluster-node-timeout in a group
+
+// The password with which this server logs in at its master, or an empty text.
+Bytes master_password(const Options& options);
+
+// The number of backups in force. In a group, backup-count 0 means (members - 1) / 2.
+int64_t backup_count_of(const Options& options);
+
+struct FailoverProblem {
+  Bytes option;
+  std::string why;
+};
+std::vector<FailoverProblem> failover_problems(const Options& options);
+// The same for CONFIG SET, which can neither begin nor end a membership.
+std::vector<FailoverProblem> failover_problems(const Options& before, const Options& after);
+
+}  // namespace cobnut
