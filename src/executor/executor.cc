@@ -54,7 +54,7 @@ bool Executor::run_turn(int64_t clock_ms) {
   home_.counters.turns.add();
   active_ms_ = clock_ms;
   home_.locks.set_clock(clock_ms);
-  if (server_.cluster.shows_slots()) home_.gate.begin_turn(clock_ms);
+  if (server_.cluster.has_bus()) home_.gate.begin_turn(clock_ms);
   if (server_.tracking.on()) server_.stores.guard_near_caches(clock_ms);
   bool worked = false;
   for (bool first = true;; first = false) {
@@ -83,7 +83,7 @@ bool Executor::run_turn(int64_t clock_ms) {
 
 void Executor::end_of_turn() {
   const std::vector<Session*>& touched = home_.sessions.touched();
-  if (server_.cluster.shows_slots()) home_.gate.check_turn(touched);
+  if (server_.cluster.has_bus()) home_.gate.check_turn(touched);
   // flush() may close a session but does not destroy it, so the list loses no entry.
   for (size_t i = 0; i < touched.size(); i++) {
     Session& session = *touched[i];

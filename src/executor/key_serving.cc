@@ -26,7 +26,7 @@ class ServedMessage final : public Message {
   explicit ServedMessage(std::shared_ptr<KeyWait> wait) : wait_(std::move(wait)) {}
   // REQUIRES: the client is claimed.
   void take(Server& server, const Call::Locks& held, size_t key) {
-    if (server.cluster.shows_slots()) lease_losses_ = server.cluster.lease_losses.load();
+    if (server.cluster.has_bus()) lease_losses_ = server.cluster.lease_losses.load();
     output_.set_limit(hard_output_bytes(server.options.current().output_limit_normal));
     output_.open(nullptr);
     const Request request{nullptr, &wait_->spec, wait_->owned_args.args()};
@@ -128,7 +128,9 @@ void redirect_waiting(Server& server, Shard& shard) {
   });
   for (const std::shared_ptr<KeyWait>& wait : waits) {
     const Request request{nullptr, &wait->spec, wait->owned_args.args()};
-    const std::string error = redirect({request, wait->client, server});
+    const AdmissionRequest attempt{request, wait->client, server};
+    const std::string error =
+        server.cluster.group != nullptr ? refusal_of_member(attempt) : redirect(attempt);
     if (error.empty() || !wait->info->blocked.claim_registered(wait->block)) continue;
     shard.waits.remove(wait->client.db, request.args.key(), {wait->number, 0});
     auto* const served = new ServedMessage(wait);

@@ -170,23 +170,31 @@ Shutdown::Outcome Shutdown::attempt(int signal) {
 bool Shutdown::is_unsafe() {
   const ShutdownFlags asked = flags();
   if (!asked.safe || asked.force || bus_ == nullptr || !owns_slots(server_)) return false;
+  if (server_.cluster.group != nullptr) {
+    log::warning("server",
+                 "a safe shutdown is refused, since this member is the master: send FAILOVER "
+                 "first, or send SHUTDOWN FORCE");
+    return true;
+  }
   log::warning("server",
                "a safe shutdown is refused, since this master has slots: send CLUSTER FAILOVER to "
                "a replica first, or send SHUTDOWN FORCE");
   return true;
 }
 
-// A master of a cluster may let a replica take over first. Clients are served meanwhile. Without a
-// log the outbox goes before that: if all nodes stop, no successor will send it, and this master
-// soon loses its lease.
+// A master of a cluster may let a replica take over first, and that of a failover group does.
+// Clients are served meanwhile. Without a log the outbox goes before that: if all nodes stop, no
+// successor will send it, and this master soon loses its lease.
 void Shutdown::hand_over() {
   constexpr int64_t kHeadStartMs = 2000;  // the drain goes on beside the handover after that
   const ShutdownFlags asked = flags();
   if (bus_ == nullptr || (!asked.failover && (asked.now || asked.nosave))) return;
   const InterruptHandler hurries(&server_.lifecycle);
   if (!server_.aof.on.load()) await_outbox(kHeadStartMs, false);
-  is_last_copy_ = bus_->hand_over(asked.failover);
-  if (asked.failover && owns_slots(server_)) hand_over_to_valkey(server_, replicator_);
+  const bool is_member = server_.cluster.group != nullptr;
+  is_last_copy_ = bus_->hand_over(asked.failover || is_member);
+  if (asked.failover && !is_member && owns_slots(server_))
+    hand_over_to_valkey(server_, replicator_);
 }
 
 Shutdown::Outcome Shutdown::try_to_end() {

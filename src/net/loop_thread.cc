@@ -49,7 +49,7 @@ Status LoopThread::start() {
 }
 
 void LoopThread::run() {
-  if (server_.cluster.shows_slots()) backups_.open(loop_);
+  if (server_.cluster.has_bus()) backups_.open(loop_);
   loop_.run();
 }
 

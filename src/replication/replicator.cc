@@ -55,7 +55,7 @@ void Replicator::take_role() {
   const Options& options = server_.options.current();
   follow_options(options);
   const auto master = master_of(options);
-  if (!master) return;
+  if (!master || options.has_failover_group()) return;  // In a group the bus obeys `replicaof`.
   {
     const MutexLock lock(mutex_);
     stats_.link = LinkState::kConnect;

@@ -218,6 +218,7 @@ class Replicator final : public Replication,
   bool has_history_ GUARDED_BY(mutex_) = false;
   struct Rules {  // the options that decide whether clients may read and write
     bool read_only = true, serves_stale = true;
+    bool is_member = false, only_votes = false;  // in a failover group
     int64_t replicas_least = 0, lag_most_ms = 0;
   };
   Rules rules_ GUARDED_BY(mutex_);

@@ -28,6 +28,8 @@ void Replicator::follow_options(const Options& options) {
   const MutexLock lock(mutex_);
   rules_ = {.read_only = options.replica_read_only,
             .serves_stale = options.replica_serve_stale_data,
+            .is_member = options.has_failover_group(),
+            .only_votes = options.failover_vote_only,
             .replicas_least = options.min_replicas_to_write,
             .lag_most_ms = options.min_replicas_max_lag * 1000};
   judge();
@@ -47,7 +49,15 @@ void Replicator::judge() {
                            state.is_read_only.load() || state.lacks_replicas.load());
   const bool is_stale = is_replica && stats_.link != LinkState::kConnected;
   state.refuses_stale.store(is_stale && !rules.serves_stale);
-  server_.pauses.set(PauseReason::kStaleData, state.refuses_stale.load());
+  // A member of a failover group refuses requests by the same pause. set_serving() begins it when
+  // the member goes down, which may happen just before it ends here.
+  const auto is_down = [&] { return rules.is_member && server_.cluster.is_down.load(); };
+  if (state.refuses_stale.load() || rules.only_votes || is_down())
+    return server_.pauses.begin(PauseReason::kStaleData);
+  server_.pauses.end(PauseReason::kStaleData);
+  if (!is_down()) return;
+  server_.pauses.begin(PauseReason::kStaleData);
+  server_.resume_clients();
 }
 
 bool Replicator::follow(const std::string& host, int64_t port) {

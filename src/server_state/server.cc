@@ -21,11 +21,11 @@ bool Server::leads(int64_t now_ms) const {
   if ((phase != Phase::kServing && phase != Phase::kStopping) || !lifecycle.has_data() ||
       replication.is_replica.load())
     return false;
-  if (!cluster.shows_slots()) return true;
+  if (!cluster.has_bus()) return true;
   if (cluster.is_down.load() || now_ms >= cluster.serves_until_ms.load() ||
       cluster.cluster->may_be_replaced())
     return false;
-  return has_slots();
+  return cluster.shows_slots() ? has_slots() : is_owned(cluster.slots.state(0));
 }
 
 bool Server::has_slots() const {

@@ -68,7 +68,7 @@ size_t Tenure::expected_replicas() const {
 // A replica that connects again may be listed twice for a while.
 size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   const Replication* const replication = server_.replication.replication;
-  if (replication == nullptr || server_.cluster.shows_slots()) return 0;
+  if (replication == nullptr || server_.cluster.has_bus()) return 0;
   const int64_t now_ms = monotonic_clock_ms();
   std::set<std::pair<std::string, int>> heard;
   for (const ReplicaStats& replica : replication->stats().replicas) {
@@ -78,12 +78,12 @@ size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   return heard.size();
 }
 
-// In a cluster a replica starts as a replica, so only its promotion is judged.
+// With a bus a replica starts as a replica, so only its promotion is judged.
 bool Tenure::is_current() const {
   const Stores& stores = server_.stores;
   const uint64_t role_epoch = server_.replication.role_epoch.load();
   if (!server_.aof.on.load()) return false;
-  if (server_.replication.is_replica.load()) return server_.cluster.shows_slots();
+  if (server_.replication.is_replica.load()) return server_.cluster.has_bus();
   const bool is_trusted = role_epoch == stores.first_role_epoch
                               ? was_current_
                               : stores.succession_in(role_epoch) != Succession::kSome;
@@ -111,7 +111,7 @@ void Tenure::follow() {
 }
 
 void Tenure::expect_replica() {
-  if (server_.cluster.shows_slots() || std::ranges::none_of(server_.stores.all(), &Store::writes))
+  if (server_.cluster.has_bus() || std::ranges::none_of(server_.stores.all(), &Store::writes))
     return;
   const MutexLock lock(mutex_);
   replicas_ = std::max<size_t>(replicas_, 1);

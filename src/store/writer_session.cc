@@ -37,8 +37,7 @@ std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
     role_began_ms_ = now_ms;
     is_role_judged_ = false;
     close();
-    forces_next_fence_ =
-        role_epoch != server_.stores.first_role_epoch || server_.cluster.shows_slots();
+    forces_next_fence_ = role_epoch != server_.stores.first_role_epoch || server_.cluster.has_bus();
     failures_ = 0;
     written_off_ = 0;
     context_.health.set_fenced(false);
@@ -62,7 +61,7 @@ bool WriterSession::has_unsent_entries() const {
 // Nothing: that is not known yet.
 std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int64_t until_ms,
                                                      int64_t now_ms) {
-  const size_t expected = server_.cluster.shows_slots() ? 0 : context_.tenure.expected_replicas();
+  const size_t expected = server_.cluster.has_bus() ? 0 : context_.tenure.expected_replicas();
   const size_t missing =
       expected - std::min(expected, context_.tenure.replicas_heard_since(heard_since_ms));
   if (missing > written_off_ && now_ms < until_ms) return std::nullopt;
@@ -156,7 +155,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   number_++;
   refused_until_ms_ = 0;
   if (was_fenced) pending_takeover_ = Takeover{};
-  if (!server_.cluster.shows_slots() && !was_fenced) {
+  if (!server_.cluster.has_bus() && !was_fenced) {
     // A name that another owner has had may have been this server's at its old place.
     const bool is_used =
         claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
@@ -176,10 +175,12 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
 // A store of the user's own knows no CLAIM. Its PING may tell that another server has the name.
 MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   const Store& store = context_.store;
-  const bool is_node = server_.cluster.shows_slots();
-  fence_name_ =
-      store.name + " " +
-      (is_node ? server_.cluster.cluster->view()->myself().group_id : store.source.writer);
+  const bool is_node = server_.cluster.has_bus();
+  // A failover group has the name of a single server. So it also fences the server that it has
+  // replaced, and the group from before FAILOVER TAKEOVER.
+  fence_name_ = store.name + " " +
+                (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().group_id
+                                               : store.source.writer);
   if (!forces_next_fence_ && link_.knows_claims())
     return link_.claim(fence_name_, context_.tenure.owner(), claim);
   if (!forces_next_fence_ && number_ > 0 && !is_node) {
@@ -279,16 +280,16 @@ void WriterSession::fail(const StoreFailure& failure) {
   failed_ms_ = monotonic_clock_ms();
   const bool is_fenced = failure.kind == StoreFailure::Kind::kFenced;
   if (is_fenced) step_down();
-  if (!context_.stops.load() && (!is_fenced || server_.cluster.shows_slots()))
+  if (!context_.stops.load() && (!is_fenced || server_.cluster.has_bus()))
     context_.health.note_failure(StoreHealth::kWrites, StoreHealth::Operation::kSession,
                                  failure.cause);
   wake_loader_();
 }
 
-// In a cluster the lease tells who may write. One that was renewed after the refusal shows that the
+// With a bus the lease tells who may write. One that was renewed after the refusal shows that the
 // holder of the name is a predecessor.
 void WriterSession::step_down() {
-  if (server_.cluster.shows_slots()) {
+  if (server_.cluster.has_bus()) {
     if (refused_until_ms_ == 0) {
       refused_until_ms_ =
           std::min(server_.cluster.serves_until_ms.load(), failed_ms_ + kClaimsMostMs);

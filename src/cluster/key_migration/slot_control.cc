@@ -76,6 +76,19 @@ void count_lease_loss(Server& server) {
   server.resume_clients();
 }
 
+// A failover group has all slots for good, so no key goes and no client is redirected. Only the
+// loss of the master's role counts.
+void change_slots_of_member(Server& server, std::span<const SlotChange> changes) {
+  bool loses = false;
+  for (const SlotChange& change : changes) {
+    loses |= is_owned(server.cluster.slots.state(change.slot)) && !is_owned(change.state);
+    server.cluster.slots.set(change.slot, change.state);
+  }
+  if (loses) count_lease_loss(server);
+  if (changes.empty()) return;
+  for (Shard* shard : server.shards) shard->fetches.cancel_if([](Bytes) { return true; });
+}
+
 }  // namespace
 
 void enable_cluster(Server& server, Cluster& cluster) {
@@ -86,6 +99,7 @@ void enable_cluster(Server& server, Cluster& cluster) {
 
 void change_slots(Server& server, std::span<const SlotChange> changes, Effects* effects) {
   ASSERT(server.shards.are_all_held());  // I22
+  if (server.cluster.group != nullptr) return change_slots_of_member(server, changes);
   ShardSet changed(server.shards);
   std::bitset<kSlots> changed_slots;
   bool loses = false, group_loses = false, drops = false;
@@ -123,6 +137,8 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   // In this order no loop sees a state in which it would serve more than before or after.
   if (goes_down) count_lease_loss(server);
   if (is_down) cluster.is_down.store(true);
+  // Replicator::judge() ends this pause.
+  if (is_down && cluster.group != nullptr) server.pauses.begin(PauseReason::kStaleData);
   const int64_t before_ms = cluster.serves_until_ms.exchange(until_ms);
   const int64_t now_ms =
       monotonic_clock_ms();  // no loop has compared `before_ms` with a later time
@@ -130,7 +146,8 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   if (server.pauses.has(PauseReason::kLeaseLapsed) != lapsed)
     server.pauses.set(PauseReason::kLeaseLapsed, lapsed);
   if (!is_down) cluster.is_down.store(false);
-  if (now_ms >= before_ms && (goes_down || !lapsed)) server.resume_clients();
+  if ((now_ms >= before_ms && (goes_down || !lapsed)) || (goes_down && lapsed))
+    server.resume_clients();
   if (!goes_down) return;
   for (size_t i = 0; i < server.shards.size(); i++)
     post_with_shard(server, i, [&server, i] { redirect_waiting(server, *server.shards[i]); });

@@ -92,8 +92,9 @@ void cmd_unsubscribe(Context& cx, Args args) {
 template <ChannelKind kKind>
 void cmd_publish(Context& cx, Args args) {
   cx.reply.integer(static_cast<int64_t>(cx.server.channels.publish(kKind, args[1], args[2])));
-  if (Cluster* const cluster = cx.server.cluster.cluster)  // replicas get it over the bus
-    return cluster->publish(kKind == ChannelKind::kShardChannel, args[1], args[2]);
+  if (cx.server.cluster.shows_slots())  // replicas get it over the bus
+    return cx.server.cluster.cluster->publish(kKind == ChannelKind::kShardChannel, args[1],
+                                              args[2]);
   const ReplicationState& state = cx.server.replication;
   if (state.has_replicas.load() && !state.is_replica.load())
     state.replication->publish(cx.keys.effects(), kKind, args[1], args[2]);

@@ -25,8 +25,10 @@ bool changes_slot_record(const AdminRequest& request) {
          std::holds_alternative<admin_request::DeleteSlots>(request);
 }
 
+}  // namespace
+
 // `redis-cli --cluster fix` sends these commands inside MULTI, where a reply cannot be deferred.
-void give(Context& cx, Args args, AdminRequest request) {
+void submit_to_bus(Context& cx, Args args, AdminRequest request) {
   Cluster& cluster = *cx.server.cluster.cluster;
   if (cx.client.never_waits) {
     const ShardSet* const held = cx.keys.held();
@@ -43,6 +45,8 @@ void give(Context& cx, Args args, AdminRequest request) {
     });
   });
 }
+
+namespace {
 
 std::optional<uint16_t> slot_argument(Context& cx, Bytes arg) {
   const int64_t slot = parse_int(arg).value_or(-1);
@@ -64,7 +68,7 @@ void give_ranges(Context& cx, Args args, size_t args_each) {
     if (*first > *last) return cx.reply.error_format(err::kSlotRangeBackwards, *first, *last);
     request.ranges.push_back({*first, *last});
   }
-  give(cx, args, std::move(request));
+  submit_to_bus(cx, args, std::move(request));
 }
 
 std::optional<int64_t> port_argument(Context& cx, Bytes arg, const char* which) {
@@ -93,7 +97,9 @@ void cmd_cluster_delslotsrange(Context& cx, Args args) {
   give_ranges<admin_request::DeleteSlots>(cx, args, 2);
 }
 
-void cmd_cluster_flushslots(Context& cx, Args args) { give(cx, args, admin_request::FlushSlots{}); }
+void cmd_cluster_flushslots(Context& cx, Args args) {
+  submit_to_bus(cx, args, admin_request::FlushSlots{});
+}
 
 void cmd_cluster_setslot(Context& cx, Args args) {
   using How = admin_request::SetSlot::How;
@@ -111,7 +117,8 @@ void cmd_cluster_setslot(Context& cx, Args args) {
     const bool names_node = how != How::kStable;
     if (!equal_ignore_case(args[3], name) || argc != (names_node ? 5 : 4)) continue;
     const Bytes id = names_node ? args[4] : Bytes();
-    return give(cx, args, admin_request::SetSlot{.slot = *slot, .how = how, .id = std::string(id)});
+    return submit_to_bus(cx, args,
+                         admin_request::SetSlot{.slot = *slot, .how = how, .id = std::string(id)});
   }
   cx.reply.error(err::kSetslotAction);
 }
@@ -125,27 +132,30 @@ void cmd_cluster_meet(Context& cx, Args args) {
   const std::optional<int64_t> bus_port =
       args.size() == 5 ? port_argument(cx, args[4], "bus")
                        : std::min<int64_t>(*port, UINT16_MAX) + kBusPortOffset;
-  if (bus_port) give(cx, args, admin_request::Meet{std::string(args[2]), *port, *bus_port});
+  if (bus_port)
+    submit_to_bus(cx, args, admin_request::Meet{std::string(args[2]), *port, *bus_port});
 }
 
 void cmd_cluster_forget(Context& cx, Args args) {
-  give(cx, args, admin_request::Forget{std::string(args[2])});
+  submit_to_bus(cx, args, admin_request::Forget{std::string(args[2])});
 }
 
 void cmd_cluster_replicate(Context& cx, Args args) {
-  if (args.size() == 3) return give(cx, args, admin_request::Replicate{.id = std::string(args[2])});
+  if (args.size() == 3)
+    return submit_to_bus(cx, args, admin_request::Replicate{.id = std::string(args[2])});
   if (args.size() == 4 && equal_ignore_case(args[2], "no") && equal_ignore_case(args[3], "one"))
-    return give(cx, args, admin_request::Detach{});
+    return submit_to_bus(cx, args, admin_request::Detach{});
   reply_subcommand_syntax(cx, args);
 }
 
 void cmd_cluster_failover(Context& cx, Args args) {
   using admin_request::Failover;
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
-  if (args.size() == 2) return give(cx, args, Failover{Failover::How::kAgreed});
-  if (equal_ignore_case(args[2], "force")) return give(cx, args, Failover{Failover::How::kForce});
+  if (args.size() == 2) return submit_to_bus(cx, args, Failover{Failover::How::kAgreed});
+  if (equal_ignore_case(args[2], "force"))
+    return submit_to_bus(cx, args, Failover{Failover::How::kForce});
   if (equal_ignore_case(args[2], "takeover"))
-    return give(cx, args, Failover{Failover::How::kTakeover});
+    return submit_to_bus(cx, args, Failover{Failover::How::kTakeover});
   cx.reply.error(err::kSyntax);
 }
 
@@ -153,7 +163,7 @@ void cmd_cluster_leave(Context& cx, Args args) {
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
   if (args.size() == 3 && !equal_ignore_case(args[2], "cancel"))
     return cx.reply.error(err::kSyntax);
-  give(cx, args, admin_request::Leave{.is_called_off = args.size() == 3});
+  submit_to_bus(cx, args, admin_request::Leave{.is_called_off = args.size() == 3});
 }
 
 void cmd_cluster_reset(Context& cx, Args args) {
@@ -161,18 +171,22 @@ void cmd_cluster_reset(Context& cx, Args args) {
   const Bytes how = args.size() == 3 ? args[2] : "soft";
   const bool is_hard = equal_ignore_case(how, "hard");
   if (!is_hard && !equal_ignore_case(how, "soft")) return cx.reply.error(err::kSyntax);
-  give(cx, args, admin_request::Reset{.is_hard = is_hard});
+  submit_to_bus(cx, args, admin_request::Reset{.is_hard = is_hard});
 }
 
 // ---- epochs and nodes.conf
 
-void cmd_cluster_bumpepoch(Context& cx, Args args) { give(cx, args, admin_request::BumpEpoch{}); }
+void cmd_cluster_bumpepoch(Context& cx, Args args) {
+  submit_to_bus(cx, args, admin_request::BumpEpoch{});
+}
 
 void cmd_cluster_set_config_epoch(Context& cx, Args args) {
   const std::optional<int64_t> epoch = integer_argument(cx, args[2]);
-  if (epoch) give(cx, args, admin_request::SetConfigEpoch{*epoch});
+  if (epoch) submit_to_bus(cx, args, admin_request::SetConfigEpoch{*epoch});
 }
 
-void cmd_cluster_saveconfig(Context& cx, Args args) { give(cx, args, admin_request::SaveConfig{}); }
+void cmd_cluster_saveconfig(Context& cx, Args args) {
+  submit_to_bus(cx, args, admin_request::SaveConfig{});
+}
 
 }  // namespace cobnut

@@ -3,8 +3,13 @@
 #pragma once
 
 #include "command_api/command.h"
+#include "server_state/cluster_view.h"
 
 namespace cobnut {
+
+// Gives the request to the bus, and replies with its answer. A failover group uses it too.
+// REQUIRES: the command has kClusterAdmin. Outside of a transaction it holds no shard.
+void submit_to_bus(Context& cx, Args args, AdminRequest request);
 
 void cmd_cluster_addslots(Context& cx, Args args);
 void cmd_cluster_addslotsrange(Context& cx, Args args);

@@ -13,7 +13,7 @@ namespace cobnut {
 namespace {
 
 void change_faults(Context& cx, Bytes arg, void (*change)(BusFaults&, int)) {
-  if (!cx.server.cluster.shows_slots()) return cx.reply.error(err::kDebugNeedsCluster);
+  if (!cx.server.cluster.has_bus()) return cx.reply.error(err::kDebugNeedsCluster);
   const std::optional<int64_t> number = integer_argument(cx, arg);
   if (!number) return;
   const auto value = static_cast<int>(std::clamp<int64_t>(*number, INT_MIN, INT_MAX));
@@ -26,7 +26,7 @@ void change_faults(Context& cx, Bytes arg, void (*change)(BusFaults&, int)) {
 // CLUSTERLINK KILL <TO | FROM | ALL> <node>
 void debug_clusterlink(Context& cx, Args args) {
   if (!equal_ignore_case(args[2], "kill")) return reply_subcommand_syntax(cx, args);
-  if (!cx.server.cluster.shows_slots()) return cx.reply.error(err::kDebugNeedsCluster);
+  if (!cx.server.cluster.has_bus()) return cx.reply.error(err::kDebugNeedsCluster);
   Cluster& cluster = *cx.server.cluster.cluster;
   const Bytes way = args[3], node = args[4];
   if (cluster.view()->find(node) == nullptr)

@@ -4,12 +4,14 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
+#include "commands/cluster/admin_commands.h"
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "replication/master/replica_peer.h"
 #include "replication/replica/master_identity.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/failover_errors.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -137,8 +139,7 @@ void cmd_waitaof(Context& cx, Args args) {
 
 // -- what a replica says to its master
 
-// A replica in a cluster asks whom it has reached. Its user may lack the permission for CLUSTER
-// MYID.
+// A replica with a bus asks whom it has reached. Its user may lack the permission for CLUSTER MYID.
 void replconf_node_id(Context& cx) {
   Cluster* const cluster = cx.server.cluster.cluster;
   if (cluster == nullptr) return cx.reply.error(err::kClusterDisabled);
@@ -183,7 +184,11 @@ const FeatureRow* lost_feature(const Context& cx) {
 // requests have left.
 void cmd_psync(Context& cx, Args args) {
   if (const Cluster* const cluster = cx.server.cluster.cluster) {
-    if (takes_over(args)) return cx.reply.error(err::kFailoverInCluster);
+    if (cx.server.options.current().failover_vote_only) return cx.reply.error(err::kOnlyVotes);
+    if (takes_over(args)) {
+      return cx.reply.error(cx.server.cluster.shows_slots() ? err::kFailoverInCluster
+                                                            : err::kPsyncFailoverInGroup);
+    }
     if (cluster->refuses_replicas()) return cx.reply.error(err::kNoMasterLink);
   }
   Replication* const replication = cx.server.replication.replication;
@@ -217,6 +222,11 @@ void cmd_psync(Context& cx, Args args) {
 
 // -- roles
 
+// In a failover group the bus changes the role, and locks the shards by itself.
+void role_shards(const Server& server, Args, ShardSet& wanted) {
+  if (server.cluster.group == nullptr) wanted.add_all();
+}
+
 // REPLICAOF and SLAVEOF. Operators and Sentinels send NO ONE to make sure of a master.
 void cmd_replicaof(Context& cx, Args args) {
   constexpr int64_t kPortMax = 65535;
@@ -225,7 +235,9 @@ void cmd_replicaof(Context& cx, Args args) {
   Replication* const replication = cx.server.replication.replication;
   if (replication != nullptr && Bytes(replication->stats().handover) != "no-failover")
     return cx.reply.error("ERR REPLICAOF not allowed while failing over.");
+  const bool is_member = cx.server.cluster.group != nullptr;
   if (equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one")) {
+    if (is_member) return submit_to_bus(cx, args, admin_request::ReplicaOf{});
     if (replication != nullptr) replication->lead();
     return cx.reply.ok();
   }
@@ -235,18 +247,41 @@ void cmd_replicaof(Context& cx, Args args) {
   if (args[1].empty() || args[1].size() > kHostMax || printable(args[1]) != args[1] ||
       args[1].find(' ') != Bytes::npos)
     return cx.reply.error("ERR Invalid master host");
+  if (is_member) {
+    if (cx.server.options.current().failover_vote_only) return cx.reply.error(err::kOnlyVotes);
+    return submit_to_bus(cx, args, admin_request::ReplicaOf{std::string(args[1]), *port});
+  }
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
   if (!replication->follow(std::string(args[1]), *port))
     return cx.reply.simple("OK Already connected to specified master");
   cx.reply.ok();
 }
 
-// FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
+// TIMEOUT bounds the time for which writes wait. A failover group has its own bound, which both
+// sides of the handover know. So it can keep only a TIMEOUT that is at least as long.
+void hand_over_in_group(Context& cx, Args args, const FailoverRequest& order) {
+  if (order.force) return cx.reply.error(err::kForceInGroup);
+  const int64_t bound_ms = cx.server.options.current().cluster_manual_failover_timeout;
+  if (order.timeout_ms != 0 && order.timeout_ms < bound_ms)
+    return cx.reply.error_format(err::kFailoverTimeoutInGroup, static_cast<long long>(bound_ms));
+  submit_to_bus(cx, args, admin_request::HandOver{.host = order.host, .port = order.port});
+}
+
+void take_over_group(Context& cx, Args args) {
+  if (cx.server.cluster.group == nullptr) return cx.reply.error(err::kTakeoverNeedsGroup);
+  if (cx.server.options.current().failover_vote_only) return cx.reply.error(err::kOnlyVotes);
+  submit_to_bus(cx, args, admin_request::FoundGroup{});
+}
+
+// FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds] [TAKEOVER]
 void cmd_failover(Context& cx, Args args) {
   if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kFailoverInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
+  if (args.size() == 2 && equal_ignore_case(args[1], "takeover")) return take_over_group(cx, args);
+  const bool is_member = cx.server.cluster.group != nullptr;
   if (args.size() == 2 && equal_ignore_case(args[1], "abort")) {
+    if (is_member) return submit_to_bus(cx, args, admin_request::HandOver{.is_called_off = true});
     const Bytes refused = replication->abort_failover();
     return refused.empty() ? cx.reply.ok() : cx.reply.error(refused);
   }
@@ -270,19 +305,22 @@ void cmd_failover(Context& cx, Args args) {
       return cx.reply.error(err::kSyntax);
     }
   }
+  if (is_member) return hand_over_in_group(cx, args, order);
   const Bytes refused = replication->hand_over(order);
   refused.empty() ? cx.reply.ok() : cx.reply.error(refused);
 }
 
-constexpr uint64_t kReplicaofFlags = kAdmin | kNoscript | kStale | kNoAsyncLoading;
+constexpr uint64_t kChangesRole = kAdmin | kNoscript | kStale | kAtHome | kClusterAdmin;
+constexpr uint64_t kReplicaofFlags = kChangesRole | kNoAsyncLoading;
 constexpr Bytes kReplicaofSyntax = "args{host-port{host port:integer} | no-one{NO ONE}}";
 
 constexpr CommandSpec kReplicationRows[] = {
     {.name = "failover",
      .run = cmd_failover,
      .arity = -1,
-     .flags = kAdmin | kNoscript | kStale,
-     .route = Route::kAll,
+     .flags = kChangesRole,
+     .route = Route::kCustom,
+     .shards = role_shards,
      .since = "6.2.0",
      .complexity = "O(1)",
      .summary = "Gives the role of the master to a replica that has everything.",
@@ -310,7 +348,8 @@ constexpr CommandSpec kReplicationRows[] = {
      .run = cmd_replicaof,
      .arity = 3,
      .flags = kReplicaofFlags,
-     .route = Route::kAll,
+     .route = Route::kCustom,
+     .shards = role_shards,
      .since = "5.0.0",
      .complexity = "O(1)",
      .summary = "Makes the server a replica of another one, or a master.",
@@ -327,7 +366,8 @@ constexpr CommandSpec kReplicationRows[] = {
      .run = cmd_replicaof,
      .arity = 3,
      .flags = kReplicaofFlags,
-     .route = Route::kAll,
+     .route = Route::kCustom,
+     .shards = role_shards,
      .since = "1.0.0",
      .complexity = "O(1)",
      .summary = "The old name of REPLICAOF.",

@@ -22,6 +22,7 @@
 #include "executor/eviction/eviction.h"
 #include "executor/stats/slot_usage.h"
 #include "memory/memory_limit.h"
+#include "server_state/failover_group.h"
 #include "server_state/server.h"
 #include "server_state/user_sources.h"
 
@@ -184,11 +185,18 @@ void cmd_config_resetstat(Context& cx, Args) {
   cx.reply.ok();
 }
 
+bool is_in_formed_group(const Server& server) {
+  if (server.cluster.group == nullptr) return false;
+  const GroupView::State state = server.cluster.group->view()->state;
+  return state != GroupView::State::kForming && state != GroupView::State::kPlainReplica;
+}
+
 // On the loop's thread, as on Redis: the file is small, and nobody does it often.
 void cmd_config_rewrite(Context& cx, Args) {
   const ConfigSource& source = cx.server.config_source;
   if (source.path.empty()) return cx.reply.error(err::kNoConfigFile);
-  const Options& options = cx.server.options.current();
+  Options options = cx.server.options.current();
+  if (is_in_formed_group(cx.server)) options.replicaof.clear();  // nodes.conf has the master
   const WantedUsers users = users_to_write(cx.server.users, options);
   const Status written =
       rewrite_config_file(source, options, options.aclfile.empty() ? &users : nullptr);
@@ -248,7 +256,7 @@ void cmd_shutdown(Context& cx, Args args) {
     return cx.server.abort_shutdown() ? cx.reply.ok() : cx.reply.error(err::kNoShutdown);
   const std::optional<ShutdownFlags> flags = shutdown_flags(args);
   if (!flags) return cx.reply.error(err::kSyntax);
-  if (flags->failover && !cx.server.cluster.shows_slots())
+  if (flags->failover && !cx.server.cluster.has_bus())
     return cx.reply.error(err::kShutdownFailover);
   if (!flags->nosave && cx.server.slow_scripts.any()) return cx.reply.error(busy_error(cx.server));
   if (!flags->force && !aof_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);

@@ -136,6 +136,17 @@ Bytes may_be_queued(const AdmissionRequest& attempt) {
   return attempt.client.routed ? redirect_error(attempt) : Bytes();
 }
 
+[[gnu::noinline]] Bytes member_error(const AdmissionRequest& attempt) {
+  std::string error = refusal_of_member(attempt);
+  return error.empty() ? Bytes() : say(std::move(error));
+}
+
+// Plain clients pay nothing for this check. It judges their requests when they are read, and only
+// while PauseReason::kStaleData is set.
+[[gnu::always_inline]] inline Bytes member_serves_data(const AdmissionRequest& attempt) {
+  return attempt.server.cluster.group != nullptr ? member_error(attempt) : Bytes();
+}
+
 // Only the script's flags tell that it writes, which a replica leaves to its master.
 Bytes script_writes_here(const AdmissionRequest& attempt) {
   return (attempt.flags() & kWrite) ? belongs_here(attempt) : Bytes();
@@ -306,6 +317,7 @@ constexpr Check kChecks[] = {
     {kEachCommand, sites({kInTransaction}), user_may_run<kInTransaction>},
     {kEachCommand, sites({kScript}), user_may_run<kScript>},
     {kEachCommand, sites({kQueue}), may_be_queued},
+    {kOnce, sites({kRun, kScript, kServe}), member_serves_data, true},
     {kOnce, sites({kRun, kQueue, kServe}), belongs_here, true},
     {kOnce, sites({kScriptStart}), script_writes_here},
     {kOnce, sites({kScript}), cluster_is_up},
@@ -321,6 +333,7 @@ constexpr Check kChecks[] = {
     {kOnce, sites({kTransaction}), queue_gets_fresh_data},
     {kOnce, sites({kScriptStart}), script_gets_fresh_data},
     {kOnce, sites({kRead}), data_are_loaded},
+    {kOnce, sites({kRead}), member_serves_data},
     {kOnce, sites({kRead}), no_script_is_slow},
     {kEachCommand, sites({kRun, kInTransaction, kScript}), monitors_no_keys},
 };

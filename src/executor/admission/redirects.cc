@@ -8,6 +8,8 @@
 #include "server_state/cluster.h"
 #include "server_state/cluster_cursor.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/failover_errors.h"
+#include "server_state/failover_group.h"
 
 namespace cobnut {
 namespace {
@@ -189,6 +191,19 @@ std::string redirect(const AdmissionRequest& attempt) {
 
 std::string redirect_while_up(const AdmissionRequest& attempt) {
   return attempt.server.cluster.shows_slots() ? redirect_by_slot(attempt, false) : std::string();
+}
+
+std::string refusal_of_member(const AdmissionRequest& attempt) {
+  const ClusterState& cluster = attempt.server.cluster;
+  const bool only_votes = attempt.server.options.current().failover_vote_only;
+  if ((!only_votes && !cluster.is_down.load()) || attempt.client.replays) return {};
+  bool uses_data = false;
+  for_each_command(attempt.request,
+                   [&](const CommandSpec& spec, const Args&) { uses_data |= needs_lease(spec); });
+  if (!uses_data) return {};
+  if (only_votes) return std::string(err::kOnlyVotes);
+  const FailoverGroup::View view = cluster.group->view();
+  return view->waits_for.empty() ? std::string(err::kGroupIsDown) : "MASTERDOWN " + view->waits_for;
 }
 
 std::string redirect_to_owner(const AdmissionRequest& attempt, uint32_t slot) {

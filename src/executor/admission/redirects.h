@@ -35,6 +35,10 @@ std::string redirect(const AdmissionRequest& attempt);
 // is allowed to run to its end (I36).
 std::string redirect_while_up(const AdmissionRequest& attempt);
 
+// Returns the error of a member of a failover group that serves no data, since it is down or only
+// votes. The string is empty if the request may run. REQUIRES: the server is such a member.
+std::string refusal_of_member(const AdmissionRequest& attempt);
+
 // Fast path of the slot check in cluster mode. Returns true if the request has one key, and this
 // node serves its slot. REQUIRES: the request's Args list all of its keys or none, as in a batch.
 inline bool is_surely_served(const AdmissionRequest& attempt) {

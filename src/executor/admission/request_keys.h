@@ -17,6 +17,14 @@ constexpr uint32_t join_slots(uint32_t used, uint32_t slot) {
   return slot == kNoSlot ? used : kSeveralSlots;
 }
 
+// Returns true if the command reads or changes data, with or without keys. Its reply is valid only
+// while this master holds its lease (I24).
+constexpr bool needs_lease(const CommandSpec& spec) {
+  return (spec.flags & (kWrite | kSearches | kMayYield)) || spec.prefix != nullptr ||
+         ((spec.flags & kReadonly) && spec.route != Route::kLoop) ||
+         (spec.keys.first != 0 && !(spec.flags & kPubsub));
+}
+
 // Calls f(const Key&) for each key of the command. REQUIRES: the request is routable().
 template <typename F>
 void for_each_key(const CommandSpec& spec, const Args& args, F f) {

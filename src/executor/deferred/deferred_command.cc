@@ -19,7 +19,6 @@
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
 #include "executor/waits/reply_gate.h"
-#include "executor/waits/slot_waits.h"
 
 namespace cobnut {
 namespace {
@@ -192,7 +191,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
     client.needs_acl_check = true;
     if (spec_->flags & kAtHome) server.users.review(session_);  // for what EXEC or a script calls
   }
-  const bool began_up = server.cluster.shows_slots() && !server.cluster.is_down.load();
+  const bool began_up = server.cluster.has_bus() && !server.cluster.is_down.load();
   lease_losses_ = server.cluster.lease_losses.load();
   must_wait_ = restarts_ || pause_reason(stage_, request(), server, shards.clock_ms()).has_value();
   if (must_wait_) return post();
@@ -313,7 +312,7 @@ void DeferredCommand::reply() {
     need_outbox_removals(session_, home_.server);
   // The reply gate may have dropped the replies before this one.
   if (session_.closing && (next_ != nullptr || request_wait_.after != nullptr)) output_.clear();
-  const bool checks_lease = home_.server.cluster.shows_slots() && depends_on_lease(*spec_);
+  const bool checks_lease = home_.server.cluster.has_bus() && depends_on_lease(*spec_);
   send_deferred_reply(home_, request, {outcome_, took_ns_, error_tag_}, output_,
                       checks_lease ? &lease_losses_ : nullptr, next_ != nullptr);
   delete this;

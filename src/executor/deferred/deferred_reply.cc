@@ -15,7 +15,7 @@ DeferredReply::DeferredReply(Context& cx, Args args)
 
 void DeferredReply::require_lease() {
   const ClusterState& cluster = home_->server.cluster;
-  if (cluster.shows_slots()) lease_losses_ = cluster.lease_losses.load();
+  if (cluster.has_bus()) lease_losses_ = cluster.lease_losses.load();
 }
 
 void DeferredReply::send(const Write& write) {

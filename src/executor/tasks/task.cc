@@ -5,11 +5,11 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "executor/admission/admission.h"
+#include "executor/admission/request_keys.h"
 #include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/tier/loop_reads.h"
 #include "executor/waits/pause_reason.h"
-#include "executor/waits/slot_waits.h"
 
 namespace cobnut {
 

@@ -16,6 +16,7 @@ struct PauseCandidate {
   Server& server;
   uint64_t flags;  // the command's flags; for EXEC also those of all queued commands
   int64_t now_ms;
+  DispatchStage stage;
 };
 
 // ---- who waits
@@ -77,7 +78,8 @@ bool may_feed_slow_target(const PauseCandidate& w) {
 bool meets_closed_slot(const PauseCandidate& w) { return uses_closed_slot(w.request, w.server); }
 
 bool lacks_lease(const PauseCandidate& w) {
-  return needs_lapsed_lease(w.request, w.server, w.now_ms);
+  const bool is_gathered = w.stage == DispatchStage::kBatch || w.stage == DispatchStage::kSolo;
+  return needs_lapsed_lease(w.request, w.server, w.now_ms, is_gathered);
 }
 
 // The flags of a script do not tell whether it publishes, so it does not wait.
@@ -146,7 +148,7 @@ std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet paus
       !AdmissionRequest{request, request.session->client, server, nullptr, flags}
            .is_authenticated())
     return std::nullopt;
-  const PauseCandidate asked{request, server, flags, now_ms};
+  const PauseCandidate asked{request, server, flags, now_ms, stage};
   for (const PauseRule& rule : kWaitRules) {
     const bool is_asked =
         (rule.stages & static_cast<uint8_t>(stage)) != 0 && pauses.has(rule.reason);

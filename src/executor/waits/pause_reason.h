@@ -49,7 +49,7 @@ std::optional<PauseReason> first_pause_reason(DispatchStage stage, PauseSet paus
   // A loop notices an expired lease when its turn begins, but a queued request may get its shards
   // much later.
   if ((stage == DispatchStage::kGranted || stage == DispatchStage::kSlice) &&
-      server.cluster.shows_slots())
+      server.cluster.has_bus())
     pauses.add(PauseReason::kLeaseLapsed);
   if (pauses.empty()) [[likely]]
     return std::nullopt;

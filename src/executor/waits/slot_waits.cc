@@ -64,8 +64,13 @@ bool uses_throttled_slot(const Request& request, const Server& server) {
   });
 }
 
-bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms) {
-  if (now_ms < server.cluster.serves_until_ms.load() || server.cluster.is_down.load()) return false;
+// A node that is down refuses the request instead. A failover group refuses that of a plain client
+// only when it is read, so one that was read just before has to wait, and is then read again.
+bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms,
+                        bool is_gathered) {
+  const ClusterState& cluster = server.cluster;
+  if (now_ms < cluster.serves_until_ms.load()) return false;
+  if (cluster.is_down.load() && !(is_gathered && cluster.group != nullptr)) return false;
   return any_command(request,
                      [](const CommandSpec& spec, const Args&) { return needs_lease(spec); });
 }

@@ -16,12 +16,8 @@ namespace cobnut {
 
 bool uses_closed_slot(const Request& request, const Server& server);
 bool uses_throttled_slot(const Request& request, const Server& server);
-bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms);
-
-// Returns true if the reply to this command is valid only while this master holds its lease.
-constexpr bool needs_lease(const CommandSpec& spec) {
-  return (spec.flags & (kWrite | kSearches)) || spec.prefix != nullptr ||
-         (spec.keys.first != 0 && !(spec.flags & kPubsub));
-}
+// `is_gathered` is true if the request is read again from the client's input after its wait.
+bool needs_lapsed_lease(const Request& request, const Server& server, int64_t now_ms,
+                        bool is_gathered);
 
 }  // namespace cobnut

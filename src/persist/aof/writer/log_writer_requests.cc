@@ -222,7 +222,7 @@ Status LogWriter::link_all(const std::string& name) {
     if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
   }
   const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
-                         server_.cluster.shows_slots();
+                         server_.cluster.has_bus();
   const NewestFile newest{last, files_.bytes_of({.number = last}), skipped_before_};
   Status linked = Ok{};
   wait_with(Turn::kLent,
