@@ -3,17 +3,18 @@
 #include <algorithm>
 
 #include "http/json.h"
+#include "server_state/failover_group.h"
 
 namespace cobnut::http {
 namespace {
 
-// A node of a cluster waits only while the keys arrive. Its master may be a node that Kubernetes
-// starts after it.
+// A node of a cluster or of a failover group waits only while the keys arrive. Its master may be a
+// node that Kubernetes starts after it.
 bool awaits_first_sync(const Server& server, const ReplicationStats& stats) {
   if (stats.link == LinkState::kNone) return false;
   if (stats.link == LinkState::kConnected || stats.has_backlog) return false;  // it has synced
   if (server.sums.sizes().keys > 0) return false;
-  return !server.cluster.shows_slots() || stats.link == LinkState::kSync;
+  return !server.cluster.has_bus() || stats.link == LinkState::kSync;
 }
 
 Readiness readiness_in_cluster(NodeReadiness readiness) {
@@ -48,6 +49,10 @@ const char* status_of(Readiness readiness) {
       return "stopping";
     case Readiness::kIndexing:
       return "indexing";
+    case Readiness::kNoMajority:
+      return "no-majority";
+    case Readiness::kVoteOnly:
+      return "vote-only";
     case Readiness::kReady:
       break;
   }
@@ -84,9 +89,12 @@ Readiness readiness_of(const Server& server) {
   if (!server.lifecycle.has_data()) return Readiness::kLoading;
   const ReplicationStats stats = server.replication.replication->stats();
   if (stats.stop_left_ms >= 0) return Readiness::kStopping;  // it waits for its replicas first
+  const FailoverGroup* const group = server.cluster.group;
+  if (group != nullptr && group->view()->state == GroupView::State::kNoMajority)
+    return Readiness::kNoMajority;
   if (awaits_first_sync(server, stats)) return Readiness::kSyncing;
-  return server.cluster.shows_slots() ? readiness_in_cluster(server.cluster.readiness.load())
-                                      : Readiness::kReady;
+  return server.cluster.has_bus() ? readiness_in_cluster(server.cluster.readiness.load())
+                                  : Readiness::kReady;
 }
 
 HttpResponse answer_live(const LoopWatchdog& watch) {
@@ -95,12 +103,14 @@ HttpResponse answer_live(const LoopWatchdog& watch) {
   return probe_answer(HttpStatus::kUnavailable, {{"status", "stalled"}, {"loop", *loop}});
 }
 
-HttpResponse answer_ready(const Server& server, bool is_strict) {
+HttpResponse answer_ready(const Server& server, bool is_strict, bool is_for_reads) {
   Readiness readiness = readiness_of(server);
   if (readiness == Readiness::kStranded && !is_strict) readiness = Readiness::kReady;
   if (readiness == Readiness::kReady && is_strict &&
       std::ranges::any_of(server.search->stats(), &SearchIndexStats::backfilling))
     readiness = Readiness::kIndexing;
+  if (readiness == Readiness::kReady && is_for_reads && server.options.current().failover_vote_only)
+    readiness = Readiness::kVoteOnly;
   if (readiness == Readiness::kLoading) {
     return probe_answer(HttpStatus::kUnavailable, {{"status", status_of(readiness)},
                                                    {"percent", percent_loaded(server.saving)}});

@@ -39,16 +39,19 @@ enum class Readiness : uint8_t {
   kStranded,
   kLeft,
   kStopping,
-  kIndexing,  // only for the strict probe: searches still wait for a backfill
+  kIndexing,    // only for the strict probe: searches still wait for a backfill
+  kNoMajority,  // a member of a failover group that is cut off
+  kVoteOnly,    // only for the probe for reads: a member that holds no keys
 };
 
 // A full disk, a slow script and a cluster that is down leave the server ready: it still answers
-// clients, with data or with an error that says what is wrong.
+// clients, with data or with an error that says what is wrong. A member of a failover group
+// stays ready during an election, because its master-port holds new connections meanwhile.
 Readiness readiness_of(const Server& server);
 
 HttpResponse answer_live(const LoopWatchdog& watch);
 // A stranded node passes unless `is_strict`. Where nodes start one after the other, the nodes that
-// it waits for start only when it is ready.
-HttpResponse answer_ready(const Server& server, bool is_strict);
+// it waits for start only when it is ready. A member that only votes passes unless `is_for_reads`.
+HttpResponse answer_ready(const Server& server, bool is_strict, bool is_for_reads);
 
 }  // namespace cobnut::http

@@ -108,7 +108,7 @@ HttpResponse HttpRouter::answer(const HttpRequest& request) {
   const Options& options = server_.options.current();
   if (request.path == "/health/live") return answer_live(watch_);
   if (request.path == "/health/ready")
-    return answer_ready(server_, request.query.contains("strict"));
+    return answer_ready(server_, request.query.contains("strict"), request.query.contains("reads"));
   if (request.path == "/metrics") {
     const std::optional<HttpResponse> refusal = refuse_metrics(request, options);
     return refusal ? *refusal : answer_metrics(server_);

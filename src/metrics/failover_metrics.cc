@@ -1,18 +1,11 @@
 // The rows of INFO failover.
 #include <algorithm>
-#include <string>
+#include <cstdint>
 
 #include "metrics/failover_stats.h"
 #include "metrics/metric_rows.h"
 
-namespace cobnut {
-
-std::string PeerStats::address() const {
-  const bool is_ipv6 = host.find(':') != std::string::npos;
-  return (is_ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
-
-namespace metric_rows {
+namespace cobnut::metric_rows {
 namespace {
 
 template <auto kField>
@@ -62,5 +55,4 @@ constexpr Metric kFailoverMetrics[] = {
 
 std::span<const Metric> failover_metrics() { return kFailoverMetrics; }
 
-}  // namespace metric_rows
-}  // namespace cobnut
+}  // namespace cobnut::metric_rows

@@ -16,21 +16,20 @@ constexpr std::array<std::string_view, 4> kPeerRoleNames = {"none", "master", "r
 
 // The server at one entry of failover-peers.
 struct PeerStats {
+  std::string address;  // host:port, with brackets around an IPv6 address
   std::string host, id;
   uint16_t port = 0;
   PeerRole role = PeerRole::kNone;
   bool is_myself = false, is_member = false, is_reachable = false, is_in_sync = false;
-  std::optional<uint64_t> lag_bytes;  // It is known for a replica, while there is a master.
-  int64_t silent_ms = 0;
+  std::optional<uint64_t> lag_bytes;     // It is known for a replica, while there is a master.
   std::vector<std::string> differences;  // the settings in which it differs from this server
 
   std::string_view role_name() const { return kPeerRoleNames[static_cast<size_t>(role)]; }
-  std::string address() const;  // host:port, with brackets around an IPv6 address
 };
 
 struct FailoverStats {
   std::string state;
-  std::string master;  // its address(), or empty
+  std::string master;  // its address, or empty
   std::string waits_for;
   uint64_t epoch = 0, members = 0, majority = 0;
   bool can_lose_one = false, is_ready = false;

@@ -209,7 +209,7 @@ void add_failover_group(Exposition& out, const ServerStats& stats) {
     out.begin(name, "gauge", help);
     for (const PeerStats& peer : group.peers) {
       if (const std::optional<uint64_t> value = std::invoke(value_of, peer))
-        out.sample(*value, labels_of({{"peer", peer.address()}}));
+        out.sample(*value, labels_of({{"peer", peer.address}}));
     }
   };
   add("redis_failover_peer_member", "1 if the group counts the `peer` as a member",
@@ -222,12 +222,12 @@ void add_failover_group(Exposition& out, const ServerStats& stats) {
       &PeerStats::lag_bytes);
   out.begin("redis_failover_peer_role", "gauge", "1 for the `role` that the `peer` has");
   for (const PeerStats& peer : group.peers)
-    out.sample(1, labels_of({{"peer", peer.address()}, {"role", peer.role_name()}}));
+    out.sample(1, labels_of({{"peer", peer.address}, {"role", peer.role_name()}}));
   out.begin("redis_failover_peer_differs", "gauge",
             "1 for each `setting` in which the `peer` differs from this member");
   for (const PeerStats& peer : group.peers) {
     for (const std::string& setting : peer.differences)
-      out.sample(1, labels_of({{"peer", peer.address()}, {"setting", setting}}));
+      out.sample(1, labels_of({{"peer", peer.address}, {"setting", setting}}));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/text.h"
+#include "config/console_address.h"
 
 namespace cobnut {
 namespace {
@@ -24,15 +25,16 @@ uint64_t lag_of_replica(const PeerView& replica, const PeerView& master,
 }
 
 PeerStats peer_stats_of(const PeerView& peer, const GroupView& view, const BackupStats& backups) {
-  PeerStats stats{.host = peer.host,
+  const uint16_t port = peer.port != 0 ? peer.port : peer.tls_port;
+  PeerStats stats{.address = host_and_port(peer.host, port),
+                  .host = peer.host,
                   .id = peer.id,
-                  .port = peer.port != 0 ? peer.port : peer.tls_port,
+                  .port = port,
                   .role = role_in_group(peer, view),
                   .is_myself = peer.is_myself,
                   .is_member = peer.is_member,
                   .is_reachable = peer.is_reachable || peer.is_myself,
                   .is_in_sync = peer.is_in_sync,
-                  .silent_ms = peer.silent_ms,
                   .differences = peer.differences};
   if (stats.role == PeerRole::kReplica && view.master)
     stats.lag_bytes = lag_of_replica(peer, *view.master_peer(), backups);
@@ -52,7 +54,7 @@ FailoverStats group_stats_of(const GroupView& view, const BackupStats& backups,
                       .is_ready = readiness == NodeReadiness::kReady &&
                                   view.state != GroupView::State::kNoMajority};
   for (const PeerView& peer : view.peers) stats.peers.push_back(peer_stats_of(peer, view, backups));
-  if (view.master) stats.master = stats.peers[*view.master].address();
+  if (view.master) stats.master = stats.peers[*view.master].address;
   return stats;
 }
 

@@ -129,6 +129,32 @@ Json surveyed_cluster_json(Server& server, const ServerStats& stats, ClusterSurv
                        {"own", own_backups_json(server, stats)}});
 }
 
+Json failover_group_json(const ServerStats& stats) {
+  if (!stats.failover) return {};
+  constexpr size_t kSentenceBytesMax = 2048;  // It may name seven peers.
+  const auto peer = [](const PeerStats& each) {
+    return Json::object({{"address", each.address},
+                         {"id", each.id},
+                         {"role", each.role_name()},
+                         {"isMyself", each.is_myself},
+                         {"isMember", each.is_member},
+                         {"isReachable", each.is_reachable},
+                         {"isInSync", each.is_in_sync},
+                         {"behind", each.lag_bytes ? Json(*each.lag_bytes) : Json()},
+                         {"differences", Json::array(each.differences, std::identity())}});
+  };
+  const FailoverStats& group = *stats.failover;
+  return Json::object({{"state", group.state},
+                       {"master", group.master},
+                       {"epoch", group.epoch},
+                       {"members", group.members},
+                       {"majority", group.majority},
+                       {"canLoseOne", group.can_lose_one},
+                       {"isReady", group.is_ready},
+                       {"waitsFor", Json::long_text(group.waits_for, kSentenceBytesMax)},
+                       {"peers", Json::array(group.peers, peer)}});
+}
+
 Json own_master_json(const ServerStats& stats) {
   if (!stats.replica) return {};
   const ServerStats::Replica& link = *stats.replica;
@@ -148,6 +174,7 @@ Json cluster_view_json(Server& server, const ServerStats& stats, ClusterSurvey& 
                          {"behind", std::max<int64_t>(stats.replication_offset - each.offset, 0)}});
   };
   return Json::object({{"cluster", surveyed_cluster_json(server, stats, survey)},
+                       {"group", failover_group_json(stats)},
                        {"master", own_master_json(stats)},
                        {"replicas", Json::array(stats.replicas, replica)}});
 }

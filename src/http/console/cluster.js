@@ -1,8 +1,9 @@
-// The cluster view: sums, the owners of slots, and each node. Without a cluster it shows this server's master and
-// replicas.
+// The cluster view: sums, the owners of slots, and each node. Without a cluster it shows the failover group, or
+// this server's master and replicas.
 
 import {badIf, colourOf, element, facts, fill, note, panel, penOf, subtitle, swatch, table} from "./dom.js";
 import * as format from "./format.js";
+import {showGroup} from "./group.js";
 import {ask, sum} from "./samples.js";
 
 const SLOTS = 16384;
@@ -195,6 +196,8 @@ export class ClusterView {
     this.sums = add("cluster-sums", "Cluster", "wide single");
     this.nodes = add("nodes", "Nodes", "wide single");
     this.own = add("own-node", "This node", "");
+    this.group = add("group", "Failover group", "wide single");
+    this.members = add("members", "Members", "wide single");
     this.replication = add("replication", "Replication", "");
     this.data = null;
   }
@@ -209,8 +212,10 @@ export class ClusterView {
 
   show() {
     if (this.data === null) return;
-    const {cluster} = this.data;
-    this.replication.hidden = Boolean(cluster);
+    const {cluster, group} = this.data;
+    this.replication.hidden = Boolean(cluster) || Boolean(group && group.state !== "plain-replica");
+    this.group.hidden = this.members.hidden = !group;
+    if (group) showGroup(this.group, this.members, group);
     this.sums.hidden = this.nodes.hidden = !cluster;
     this.own.hidden = !cluster || cluster.own.wanted + cluster.own.wantedAsync + cluster.own.waitsFor.length === 0;
     if (!cluster) return fill(this.replication, replicationTable(this.data));

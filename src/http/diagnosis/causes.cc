@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "http/diagnosis/group_causes.h"
 
 namespace cobnut::http {
 namespace {
@@ -125,7 +126,7 @@ std::string count_in_words(uint64_t count, const char* one, const char* many) {
 }
 
 MaybeCause cause_in_cluster(const Symptoms& now) {
-  if (now.cluster == nullptr) return std::nullopt;
+  if (now.cluster == nullptr) return cause_in_group(now);
   if (!now.stats.cluster.waits_for.empty()) {
     return Cause{
         "This node waits for others before it takes over.",
@@ -146,7 +147,7 @@ MaybeCause cause_in_cluster(const Symptoms& now) {
 }
 
 MaybeCause cause_in_nodes(const Symptoms& now) {
-  if (now.cluster == nullptr) return std::nullopt;
+  if (now.cluster == nullptr) return cause_in_members(now);
   const auto silent = std::ranges::count_if(now.cluster->nodes, [](const NodeView& node) {
     return node.has(node_flag::kFailed | node_flag::kSuspected);
   });
@@ -186,6 +187,7 @@ MaybeCause cause_in_tier(const Symptoms& now) {
 }
 
 MaybeCause cause_in_replication(const Symptoms& now) {
+  if (MaybeCause cause = cause_in_group(now)) return cause;
   const std::optional<ServerStats::Replica>& replica = now.stats.replica;
   if (!replica) {
     if (!now.requires_replicas || now.stats.replicas_good >= now.stats.replicas_wanted)
@@ -268,10 +270,10 @@ MaybeCause cause_in_pause(const Symptoms& now) {
 }
 
 MaybeCause gravest_risk(const Symptoms& now) {
-  for (const auto find :
-       {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
-        cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory, risk_in_maps,
-        risk_in_indexes, risk_in_durability, risk_in_limits, cause_in_nodes, risk_in_maxmemory}) {
+  for (const auto find : {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
+                          cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory,
+                          risk_in_maps, risk_in_indexes, risk_in_group, risk_in_durability,
+                          risk_in_limits, cause_in_nodes, risk_in_differences, risk_in_maxmemory}) {
     if (MaybeCause cause = find(now)) return cause;
   }
   return std::nullopt;

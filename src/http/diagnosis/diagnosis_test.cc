@@ -39,6 +39,33 @@ TEST_CASE("diagnosis: the worst problem is named") {
   CHECK(diagnose({stats, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
 }
 
+TEST_CASE("diagnosis: the states of a failover group") {
+  ServerStats stats;
+  FailoverStats& group = stats.failover.emplace();
+  const auto diagnosed = [&] { return diagnose({stats, SampleHistory()}); };
+  group.peers.assign(3, {.address = "a:1",
+                         .role = PeerRole::kReplica,
+                         .is_member = true,
+                         .is_reachable = true,
+                         .is_in_sync = true});
+  PeerStats& peer = group.peers[1];
+  peer.address = "b:1";
+  group.state = "ok";
+  group.can_lose_one = true;
+  CHECK(diagnosed().finding == "Healthy.");
+  peer.differences = {"maps", "users"};
+  CHECK(diagnosed().finding == "b:1 differs from this member in maps, users.");
+  group.can_lose_one = peer.is_in_sync = false;
+  CHECK(diagnosed().finding == "The failover group cannot lose a member now.");
+  CHECK(diagnosed().advice.starts_with("b:1 has not caught up yet."));
+  peer.is_reachable = false;
+  CHECK(diagnosed().finding == "b:1 does not answer.");
+  group.state = "no-majority";
+  group.waits_for = "It waits for b:1.";
+  CHECK(diagnosed().finding == "This member reaches no majority of its group.");
+  CHECK(diagnosed().advice == group.waits_for);
+}
+
 TEST_CASE("diagnosis: the states of the tier") {
   ServerStats stats;
   const auto finding_in = [&](TierState state) {
