@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 9cb86f4697c46930
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: db5925a1eb650de4
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -128,9 +128,12 @@ spec:
                 exit 1
               fi
               escaped=$(printf %s "$password" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')
+              sentinel=
+              [ -z "$GUARDS_SENTINEL" ] || sentinel="sentinel-requirepass \"$escaped\""
               exec cobnut "$@" - <<END
               requirepass "$escaped"
               masterauth "$escaped"
+              $sentinel
               END
             - cobnut
           args:

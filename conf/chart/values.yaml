@@ -57,6 +57,14 @@ standby:
   # replicas: 0
   waitSeconds: 120  # how long a master that is told to stop goes on while its standbys are replaced; 0: not at all
 
+# A failover group is one master and its replicas, which fail over without losing a write. Any Redis client can use it.
+failover:
+  enabled: false
+  members: 3  # 3 to 7 pods, each with all keys
+  sentinelPassword: true  # Sentinel's port asks for the password too; false lets in everybody who reaches it
+  antiAffinity: required  # each pod needs a machine of its own; preferred: pods may share one
+  networkPolicy: true  # closes the bus, and opens the other ports to all; false if you have a stricter policy
+
 # A cluster has masters * (1 + backupCount + asyncBackupCount) pods.
 cluster:
   enabled: false
@@ -65,7 +73,7 @@ cluster:
   asyncBackupCount: 0  # further replicas, for which no reply waits
   antiAffinity: required  # each pod needs a machine of its own; preferred: pods may share one
   networkPolicy: true  # closes the bus, and opens the other ports to all; false if you have a stricter policy
-  domain: cluster.local  # the DNS domain of Kubernetes
+  domain: cluster.local  # the DNS domain of Kubernetes, also for standbys and a failover group
   jobSeconds: 3600  # how long a Job may take to give out or to move slots
 
 # The pods spread evenly over the zones. A server reads its zone from this label of its pod.

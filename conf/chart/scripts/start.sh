@@ -5,7 +5,10 @@ if [ -z "$password" ]; then
   exit 1
 fi
 escaped=$(printf %s "$password" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')
+sentinel=
+[ -z "$GUARDS_SENTINEL" ] || sentinel="sentinel-requirepass \"$escaped\""
 exec cobnut "$@" - <<END
 requirepass "$escaped"
 masterauth "$escaped"
+$sentinel
 END

@@ -3,6 +3,7 @@ The options that the chart sets, as YAML. values.schema.json refuses them in `co
 in [redis], which every release reads, so the chart also runs an older image.
 */}}
 {{- define "cobnut.ownOptions" -}}
+{{- $hasBus := include "cobnut.busMode" . | empty | not -}}
 network:
   bind: ["*", "-::*"]
   port: {{ .Values.tls.secret | empty | ternary 6379 0 }}
@@ -31,11 +32,28 @@ redis:
   tls-key-file: /run/secrets/cobnut/tls.key
   tls-ca-cert-file: /run/secrets/cobnut/ca.crt
   tls-auth-clients: {{ .Values.tls.clientCertificates | empty | ternary "no" "yes" | quote }}
-  tls-cluster: {{ .Values.cluster.enabled }}
-  tls-replication: {{ .Values.cluster.enabled }}
+  tls-cluster: {{ $hasBus }}
+  tls-replication: {{ $hasBus }}
+{{- end }}
+{{- if $hasBus }}
+  cluster-port: 16379
+{{- end }}
+{{- if (.Values.failover).enabled }}
+failover:
+  master-port: 6380
+  sentinel-port: 26379
+{{- $isSet := false }}
+{{- range omit .Values.config "map" }}
+{{- range $name, $value := . }}
+{{- if and (has $name (list "min-replicas-to-write" "min-slaves-to-write")) (not (kindIs "invalid" $value)) }}{{ $isSet = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if not (or .Values.persistence.enabled $isSet) }}
+replication:
+  min-replicas-to-write: 1  # A pod without a volume loses its keys, so it must never have the only copy.
+{{- end }}
 {{- end }}
 {{- if .Values.cluster.enabled }}
-  cluster-port: 16379
   cluster-seeds: {{ include "cobnut.podsDomain" . }}:6379@16379
   {{- $type := "cluster-preferred-endpoint-type" }}
   {{- if and .Values.tls.secret (not (or (dig "cluster" $type "" .Values.config) (dig "redis" $type "" .Values.config))) }}
@@ -47,7 +65,7 @@ backups:
 {{- end }}
 {{- end -}}
 
-{{/* cobnut.toml. The number of masters is not in it, so scaling restarts no pod. What is null is left out. */}}
+{{/* cobnut.toml. The number of pods is not in it, so scaling restarts no pod. What is null is left out. */}}
 {{- define "cobnut.toml" -}}
 {{- $tables := mustMergeOverwrite (deepCopy .Values.config) (include "cobnut.ownOptions" . | fromYaml) -}}
 {{- range $table, $options := $tables -}}

@@ -26,9 +26,27 @@
 {{- end -}}
 
 {{- define "cobnut.podCount" -}}
+{{- if (.Values.failover).enabled -}}
+{{- .Values.failover.members | default 3 | int -}}
+{{- else -}}
 {{- with .Values.cluster -}}
 {{- .enabled | ternary (mul .masters (add 1 .backupCount .asyncBackupCount)) 1 -}}
 {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The table of values whose mode has a bus: cluster or failover. It is empty for one server. */}}
+{{- define "cobnut.busMode" -}}
+{{- if .Values.cluster.enabled }}cluster{{ else if (.Values.failover).enabled }}failover{{ end -}}
+{{- end -}}
+
+{{/* The option failover-peers. */}}
+{{- define "cobnut.peers" -}}
+{{- $peers := list -}}
+{{- range until (include "cobnut.podCount" . | int) -}}
+{{- $peers = append $peers (printf "%s-%d.%s:6379@16379" (include "cobnut.name" $) . (include "cobnut.podsDomain" $)) -}}
+{{- end -}}
+{{- join " " $peers -}}
 {{- end -}}
 
 {{- define "cobnut.labels" -}}

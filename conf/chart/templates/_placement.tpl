@@ -2,17 +2,18 @@
 {{- (.Values.zones).label | default "topology.kubernetes.io/zone" -}}
 {{- end -}}
 
-{{/* Spreads the nodes of a cluster, or the standbys, over machines and zones. */}}
+{{/* Spreads the nodes of a cluster, the members of a failover group, or the standbys, over machines and zones. */}}
 {{- define "cobnut.placement" -}}
 {{- $servers := dict "matchLabels" (include "cobnut.serverLabels" . | fromYaml) | toJson -}}
-{{- if not .Values.cluster.enabled -}}
+{{- $mode := include "cobnut.busMode" . -}}
+{{- if not $mode -}}
 {{- $both := dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "server" "standby") -}}
 {{- $servers = dict "matchLabels" (include "cobnut.labels" . | fromYaml) "matchExpressions" (list $both) | toJson -}}
 {{- end -}}
 # The server does not know which pods share a machine, so a master must not share one with any.
 affinity:
   podAntiAffinity:
-    {{- if and .Values.cluster.enabled (eq .Values.cluster.antiAffinity "required") }}
+    {{- if and $mode (ne (toString (get .Values $mode).antiAffinity) "preferred") }}
     requiredDuringSchedulingIgnoredDuringExecution:
       - topologyKey: kubernetes.io/hostname
         labelSelector: {{ $servers }}

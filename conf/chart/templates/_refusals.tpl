@@ -21,17 +21,17 @@ nothing has changed yet. `lookup` finds nothing in `helm template`.
 {{- end -}}
 
 {{/*
-One server does not start on the volume that a node of a cluster has left. A cluster leaves further claims, and creates
-none of them before the first.
+One server does not start on the volume that a node of a cluster or of a failover group has left. Those leave further
+claims, and create none of them before the first.
 */}}
 {{- define "cobnut.refuseVolumeOfNode" -}}
-{{- if and .Values.persistence.enabled (not .Values.cluster.enabled) -}}
+{{- if and .Values.persistence.enabled (not (include "cobnut.busMode" .)) -}}
 {{- $claim := print "data-" (include "cobnut.name" .) -}}
 {{- $first := (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $claim "-0")).metadata -}}
 {{- $second := (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $claim "-1")).metadata -}}
 {{- if and $first $second -}}
 {{- if le $first.creationTimestamp $second.creationTimestamp -}}
-{{- fail (printf "the claims %s-0, %s-1 and so on have the data of a cluster. To go on with it, set cluster.enabled=true. To start one empty server, delete these claims" $claim $claim) -}}
+{{- fail (printf "the claims %s-0, %s-1 and so on have the data of a cluster or of a failover group. To go on with it, set cluster.enabled=true or failover.enabled=true. To start one empty server, delete these claims" $claim $claim) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -42,13 +42,18 @@ none of them before the first.
 {{- end -}}
 
 {{- define "cobnut.refuseOtherMode" -}}
-{{- $isCluster := false -}}
+{{- $ports := list -}}
 {{- range .pod.containers -}}
 {{- if eq .name "cobnut" -}}
 {{- range .ports -}}
-{{- $isCluster = or $isCluster (eq (toString .name) "bus") -}}
+{{- $ports = append $ports (toString .name) -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+{{- $isGroup := has "master" $ports -}}
+{{- $isCluster := and (has "bus" $ports) (not $isGroup) -}}
+{{- if ne $isGroup ((.values.failover).enabled | default false) -}}
+{{- include "cobnut.refuse" (printf "this release runs with failover.enabled=%t, and a rolling update cannot change that" $isGroup) -}}
 {{- end -}}
 {{- if ne $isCluster .values.cluster.enabled -}}
 {{- include "cobnut.refuse" (printf "this release runs with cluster.enabled=%t, and its data do not fit the other mode" $isCluster) -}}

@@ -52,7 +52,12 @@ spec:
               {{- .Files.Get "scripts/check.sh" | trim | nindent 14 }}
               {{- .Values.password.enabled | ternary (.Files.Get "scripts/start.sh") "exec cobnut \"$@\"" | trim | nindent 14 }}
             - check
-          args: [--check-config, /etc/cobnut/cobnut.toml]
+          args:
+            - --check-config
+            - /etc/cobnut/cobnut.toml
+            {{- if (.Values.failover).enabled }}
+            - --failover-peers={{ include "cobnut.peers" . }}
+            {{- end }}
           resources:
             {{- include "cobnut.jobResources" . | nindent 12 }}
           volumeMounts:

@@ -1,12 +1,12 @@
 {{- /*
 A configuration is named by its hash. So it changes only together with the pods that mount it, and an upgrade that
-Kubernetes refuses leaves them theirs. The ConfigMap without a hash has the size of a cluster. Chart 0.1.0 also kept
-the configuration there.
+Kubernetes refuses leaves them theirs. The ConfigMap without a hash has the size of a cluster, or the peers of a
+failover group. Chart 0.1.0 also kept the configuration there.
 */ -}}
 {{- $name := include "cobnut.name" . -}}
 {{- $configs := include "cobnut.earlierConfigs" . | fromJson -}}
 {{- $_ := set $configs (include "cobnut.configMapName" .) (include "cobnut.toml" .) -}}
-{{- if .Values.cluster.enabled }}{{ $_ := set $configs $name (get $configs $name) }}{{ end -}}
+{{- if include "cobnut.busMode" . }}{{ $_ := set $configs $name (get $configs $name) }}{{ end -}}
 {{- range $configMap, $toml := $configs }}
 ---
 apiVersion: v1
@@ -20,7 +20,10 @@ data:
   cobnut.toml: |
     {{- trim . | nindent 4 }}
   {{- end }}
-  {{- if and $.Values.cluster.enabled (eq $configMap $name) }}
+  {{- if and (include "cobnut.busMode" $) (eq $configMap $name) }}
   pods: {{ include "cobnut.podCount" $ | quote }}  # for the Job that runs before the next upgrade
+  {{- if ($.Values.failover).enabled }}
+  peers: {{ include "cobnut.peers" $ | quote }}  # A server reads them at its start, so scaling restarts no pod.
+  {{- end }}
   {{- end }}
 {{- end }}

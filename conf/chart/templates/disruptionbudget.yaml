@@ -1,4 +1,4 @@
-{{- if .Values.cluster.enabled -}}
+{{- if include "cobnut.busMode" . -}}
 # Any two pods may be a master and its backup, so a drain takes one at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

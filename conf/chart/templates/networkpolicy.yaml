@@ -1,5 +1,6 @@
-{{- if and .Values.cluster.enabled .Values.cluster.networkPolicy -}}
-# The cluster bus has no password, so only the nodes may reach it. The other ports stay open.
+{{- $mode := include "cobnut.busMode" . -}}
+{{- if and $mode (ne (toString (get .Values $mode).networkPolicy) "false") -}}
+# Only the nodes may reach the bus, which has no password in a cluster. The other ports stay open.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -12,7 +13,7 @@ spec:
       {{- include "cobnut.serverLabels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: redis}, {port: http}]
+    - ports: [{port: redis}, {port: http}{{ if eq $mode "failover" }}, {port: master}, {port: sentinel}{{ end }}]
     - ports: [{port: bus}]
       from:
         - podSelector:

@@ -1,4 +1,6 @@
 # For clients. It leads to pods that are ready.
+{{- $isGroup := (.Values.failover).enabled | default false }}
+{{- if $isGroup }} Each of them leads to the master.{{ end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,7 +16,7 @@ spec:
   selector:
     {{- include "cobnut.serverLabels" . | nindent 4 }}
   ports:
-    - {name: redis, port: 6379, targetPort: redis}
+    - {name: redis, port: 6379, targetPort: {{ $isGroup | ternary "master" "redis" }}}
 ---
 # Gives each pod a name in DNS, also while it loads: other nodes and Prometheus must find it then.
 apiVersion: v1
@@ -31,3 +33,6 @@ spec:
   ports:
     - {name: redis, port: 6379, targetPort: redis}
     - {name: http, port: 9121, targetPort: http}
+    {{- if $isGroup }}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}

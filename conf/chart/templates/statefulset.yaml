@@ -1,6 +1,7 @@
 {{- include "cobnut.refusals" . -}}
 {{- $name := include "cobnut.name" . -}}
 {{- $cluster := .Values.cluster.enabled -}}
+{{- $group := (.Values.failover).enabled | default false -}}
 {{- $annotations := dict "checksum/config" (include "cobnut.toml" . | sha256sum) -}}
 {{- if not .Values.serviceMonitor.enabled -}}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
@@ -9,7 +10,7 @@
 {{- range $component := (.Values.standby).replicas | empty | ternary (list "server") (list "server" "standby") }}
 {{- $isStandby := eq $component "standby" }}
 {{- $set := $isStandby | ternary (print $name "-standby") $name }}
-{{- $waitSeconds := or $cluster $isStandby | ternary 0 (dig "waitSeconds" 120 ($.Values.standby | default dict)) | int }}
+{{- $waitSeconds := or $cluster $group $isStandby | ternary 0 (dig "waitSeconds" 120 ($.Values.standby | default dict)) | int }}
 {{- with $ }}
 ---
 apiVersion: apps/v1
@@ -30,6 +31,9 @@ spec:
   {{- if $cluster }}
   # An image of an older version is ready before it counts as a backup again. An update gives it some time for that.
   minReadySeconds: 10
+  {{- else if $group }}
+  # The Services lead to a new pod before an update stops the next one.
+  minReadySeconds: 5
   {{- end }}
   selector:
     matchLabels:
@@ -44,7 +48,7 @@ spec:
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ add 120 $waitSeconds }}  # a stop waits for stores and for the disk
-      {{- if or $cluster $isStandby }}
+      {{- if or $cluster $group $isStandby }}
       {{- include "cobnut.placement" . | nindent 6 }}
       {{- end }}
       {{- with $others.initContainers }}
@@ -74,21 +78,42 @@ spec:
             {{- if $cluster }}
             - --cluster-announce-ip=$(POD_IP)
             - --cluster-announce-hostname=$(POD_NAME).{{ include "cobnut.podsDomain" . }}
+            {{- else if $group }}
+            - --failover-peers=$(PEERS)
+            {{- end }}
+            {{- if or $cluster $group }}
             {{- if not (regexMatch "(?m)^availability-zone = " (include "cobnut.toml" .)) }}
             - --availability-zone=$(ZONE)
             {{- end }}
           env:
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ include "cobnut.zoneLabel" . }}']"}}}
+            {{- end }}
+            {{- if $group }}
+            - {name: PEERS, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: peers}}}
+            {{- if ne (toString .Values.failover.sentinelPassword) "false" }}
+            - {name: GUARDS_SENTINEL, value: "yes"}
+            {{- end }}
+            {{- else if $cluster }}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: http, containerPort: 9121}
-            {{- if $cluster }}
+            {{- if or $cluster $group }}
             - {name: bus, containerPort: 16379}
             {{- end }}
-          {{- if $waitSeconds }}
+            {{- if $group }}
+            - {name: master, containerPort: 6380}
+            - {name: sentinel, containerPort: 26379}
+            {{- end }}
+          {{- if $group }}
+          # The Services stop sending new connections before the server closes its ports.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sleep, "3"]
+          {{- else if $waitSeconds }}
           lifecycle:
             preStop:
               exec:

@@ -35,9 +35,9 @@ class PodRouter(Router):
 
 
 class Writer(threading.Thread):
-    def __init__(self, kube: Kubernetes) -> None:
+    def __init__(self, kube: Kubernetes, router_type: type[PodRouter] = PodRouter) -> None:
         super().__init__(daemon=True)
-        self.router = PodRouter(kube)
+        self.router = router_type(kube)
         self.answered: list[int] = []
         self.errors = 0
         self.stopped = False
@@ -71,8 +71,8 @@ class Writer(threading.Thread):
 
 
 @contextlib.contextmanager
-def writing(kube: Kubernetes) -> Iterator[Writer]:
-    writer = Writer(kube)
+def writing(kube: Kubernetes, router_type: type[PodRouter] = PodRouter) -> Iterator[Writer]:
+    writer = Writer(kube, router_type)
     writer.start()
     try:
         writer.await_progress()

@@ -20,7 +20,8 @@ from tests.harness import HOST, Fixture, programs, waiting
 from .manifests import ROOT, Manifest
 
 PREFIX = ROOT / ".cache/kubernetes"
-CONTROLLERS = "statefulset,job,resourcequota,serviceaccount,garbagecollector,persistentvolume-binder,pvc-protection"
+CONTROLLERS = ("statefulset,job,resourcequota,serviceaccount,garbagecollector,persistentvolume-binder,pvc-protection,"
+               "disruption")
 
 
 def install() -> bool:

@@ -39,7 +39,7 @@ class Kubernetes(Fixture):
     def __init__(self, binary: str, directory: str, pace: float) -> None:
         super().__init__(binary, directory)
         folder = pathlib.Path(directory)
-        self.port = self.free_port(2)
+        self.port = self.free_port(4)
         self.addresses = (f"127.1.{number // 250}.{number % 250 + 1}" for number in itertools.count())
         self.hosts = folder / "hosts"
         self.hosts.touch()
@@ -75,8 +75,9 @@ class Kubernetes(Fixture):
 
     def on_free_ports(self, text: str) -> list[Manifest]:
         """Other programs of this machine may listen on the chart's ports, at every address."""
-        ports = {"6379": self.port, "9121": self.port + 1, "16379": self.port + BUS_PORT_ABOVE}
-        return parse(re.sub(r"\b(6379|9121|16379)\b", lambda found: str(ports[found[0]]), text))
+        ports = {"6379": self.port, "9121": self.port + 1, "16379": self.port + BUS_PORT_ABOVE,
+                 "6380": self.port + 2, "26379": self.port + 3}
+        return parse(re.sub(rf"\b({'|'.join(ports)})\b", lambda found: str(ports[found[0]]), text))
 
     def apply(self, manifests: list[Manifest]) -> None:
         """As `kubectl apply` and `kubectl rollout status`, except that it does not wait for new pods."""
@@ -175,12 +176,12 @@ class Kubernetes(Fixture):
     def await_ready(self, for_seconds: float = 0) -> None:
         until("all pods are ready", lambda: all(pod.is_ready(for_seconds) for pod in self.pods.values()))
 
-    def log_in(self, host: str) -> Client:
-        """A client that has given the password. The host is the address or the name of a pod."""
+    def log_in(self, host: str, port: str = "redis") -> Client:
+        """A client that has given the password. The host is the address or the name of a pod, and the port is a name."""
         pods = [pod for pod in list(self.pods.values()) if host in (pod.address, f"{pod.name}.{DOMAIN}")]
         if not pods:
             raise ConnectionError(f"no pod is at {host}")
-        client = Client(self.port, pods[0].address, tls=self.tls, server_name=f"{pods[0].name}.{DOMAIN}")
+        client = Client(pods[0].ports[port], pods[0].address, tls=self.tls, server_name=f"{pods[0].name}.{DOMAIN}")
         try:
             reply = client.call("AUTH", PASSWORD)
             assert reply == b"OK", f"AUTH at {host}: {reply!r}"

@@ -130,8 +130,9 @@ class Pod(threading.Thread):
         if "valueFrom" not in variable:
             return variable["value"]
         if source := variable["valueFrom"].get("configMapKeyRef"):
-            assert source["optional"]
-            return self.around.config_maps.get(source["name"], {}).get(source["key"])
+            value = self.around.config_maps.get(source["name"], {}).get(source["key"])
+            assert value is not None or source.get("optional"), f"the ConfigMap lacks {source}"
+            return value
         path = variable["valueFrom"]["fieldRef"]["fieldPath"]
         if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
             return self.template["metadata"]["labels"].get(label[1], "")

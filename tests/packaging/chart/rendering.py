@@ -25,7 +25,8 @@ EVERYTHING: Values = {
     "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
     "tier": {"size": "100Gi", "storageClass": "local"}}
 FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
-                       {"cluster": {"enabled": True}, "stores": None}, EVERYTHING]
+                       {"cluster": {"enabled": True}, "stores": None}, EVERYTHING,
+                       {**EVERYTHING, "cluster": {"enabled": False}, "failover": {"enabled": True, "members": 5}}]
 # Values, and what the error must say.
 REFUSED: list[tuple[Values, str]] = [
     ({"replicas": 2}, "replicas"),
@@ -34,6 +35,10 @@ REFUSED: list[tuple[Values, str]] = [
     ({"cluster": {"enabled": True}, "service": {"type": "LoadBalancer"}}, "redirect clients"),
     ({"cluster": {"enabled": True}, "config": {"rename-command": {"config": ""}}}, "Jobs need the commands"),
     ({"cluster": {"enabled": True}, "standby": {"replicas": 1}}, "backupCount gives it replicas"),
+    ({"failover": {"enabled": True, "members": 2}}, "most members must be left"),
+    ({"failover": {"enabled": True}, "cluster": {"enabled": True}}, "one of the two modes"),
+    ({"failover": {"enabled": True}, "standby": {"replicas": 1}}, "failover.members gives it replicas"),
+    ({"config": {"failover": {"failover-vote-only": True}}}, "each must hold the keys"),
     ({"enabled": False}, "condition: cobnut.enabled"),
     ({"zones": {"label": "a']"}}, "label"),
     ({"config": {"security": {"requirepass": "x"}}}, "no password belongs in a ConfigMap"),
@@ -89,6 +94,28 @@ def tables(_: Kubernetes) -> None:
         manifests = parse(render({**EVERYTHING, "config": {table: {name: "ip"}}}))
         read = parse_toml(configuration_in(manifests))
         assert {title: options[name] for title, options in read.items() if name in options} == {table: "ip"}, read
+
+
+@needs(HELM)
+def failover_group(_: Kubernetes) -> None:
+    """a group's Services lead to its ports, its size is in no pod, and only one without volumes needs a replica"""
+    def group(members: int = 3, **more: object) -> list[Manifest]:
+        return parse(render({"failover": {"enabled": True, "members": members}, **more}))
+
+    def replicas_to_write(manifests: list[Manifest]) -> list[int]:
+        tables = parse_toml(configuration_in(manifests)).values()
+        return [table["min-replicas-to-write"] for table in tables if "min-replicas-to-write" in table]
+
+    three = group()
+    targets = {one["metadata"]["name"]: one["spec"]["ports"][0]["targetPort"] for one in of_kind(three, "Service")}
+    assert targets == {"cobnut": "master", "cobnut-sentinel": "sentinel", "cobnut-read": "redis",
+                       "cobnut-pods": "redis"}, targets
+    assert of_kind(three, "PodDisruptionBudget") and of_kind(three, "NetworkPolicy")
+    small, large = (of_kind(manifests, "StatefulSet")[0]["spec"] for manifests in (three, group(7)))
+    assert small | {"replicas": 7} == large
+    no_volumes = {"enabled": False}
+    assert replicas_to_write(three) == [] and replicas_to_write(group(persistence=no_volumes)) == [1]
+    assert replicas_to_write(group(persistence=no_volumes, config={"redis": {"min-replicas-to-write": 0}})) == [0]
 
 
 @needs(HELM)
