@@ -49,6 +49,10 @@ master_stays() {  # asks a master that would be removed to hand over
   return 1
 }
 
+is_settled() {  # until then the group also needs a majority of its earlier members
+  master_stays && ask "$master" info cluster | grep -qx cluster_roster_settled:1
+}
+
 if [ "$PODS" -eq "$PODS_BEFORE" ]; then
   # This undoes a scaling that has failed halfway. The upgrade goes on if pods are down: it may be what mends them.
   list_peers "$staying" "$PEERS_BEFORE" || echo "Not all pods answer."
@@ -60,6 +64,7 @@ await "the master is a pod that stays" master_stays
 await "these pods have the new list" list_peers "$staying" "$PEERS"
 if [ "$PODS" -lt "$PODS_BEFORE" ]; then
   await "the group has $PODS members" all_staying_say members "$PODS"
-  await "the group can lose one of them" all_staying_say can_lose_one 1
+  await "the change is settled" is_settled
+  await "the group can lose a member" all_staying_say can_lose_one 1
 fi
 echo "The pods that stay list $PODS peers."
