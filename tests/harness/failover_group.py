@@ -177,7 +177,7 @@ class Group(Fixture):
     def __init__(self, binary: str, folder: str) -> None:
         super().__init__(binary, folder)
         self.members: list[Member] = []  # those that failover-peers lists
-        self.flags: list[object] = ["--threads", 2, "--appendonly", "yes", "--repl-diskless-sync-delay", 0]
+        self.flags: list[object] = ["--threads", 2, "--appendonly", "yes"]
         self.password = ""
         self.timeout_ms = BRISK_MS
         self.front_ports = ["master-port", "sentinel-port"]  # which of them the members open
