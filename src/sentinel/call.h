@@ -65,8 +65,8 @@ struct Call {
 };
 
 struct Command {
-  Bytes name;     // in lower case; "sentinel|masters" for a subcommand
-  int arity = 0;  // the number of words, with the name; -N means at least N
+  Bytes name;                    // in lower case; "sentinel|masters" for a subcommand
+  int arity = 0;                 // the number of words, with the name; -N means at least N
   void (*run)(Call&) = nullptr;  // nullptr: the command needs a subcommand
   Bytes summary;
   Bytes arguments;  // for HELP

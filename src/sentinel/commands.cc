@@ -73,7 +73,8 @@ void reply_hello(Call& call) {
   Reply& reply = call.reply;
   reply.set_resp(call.client.resp);
   reply.map(6);
-  for (const Bytes word : {Bytes("server"), Bytes("redis"), Bytes("version"), Bytes(redis_version())})
+  for (const Bytes word :
+       {Bytes("server"), Bytes("redis"), Bytes("version"), Bytes(redis_version())})
     reply.bulk(word);
   reply.bulk("proto");
   reply.integer(call.client.resp);
@@ -208,7 +209,8 @@ void cmd_publish(Call& call) {
 // unknown name gives nullptr.
 std::vector<const Command*> named_commands(const Call& call) {
   std::vector<const Command*> commands;
-  for (size_t i = 2; i < call.args.size(); i++) commands.push_back(find(all_commands(), call.args[i]));
+  for (size_t i = 2; i < call.args.size(); i++)
+    commands.push_back(find(all_commands(), call.args[i]));
   if (!commands.empty()) return commands;
   for (const Command& command : all_commands()) commands.push_back(&command);
   return commands;
@@ -338,7 +340,8 @@ void run_command(Call& call) {
   if (call.needs_login() && !command->runs_before_login) return call.reply.error(err::kNoAuth);
   if (call.client.is_in_subscriber_mode() && !command->runs_for_subscribers) {
     return call.reply.error_format(
-        "ERR Can't execute '%.*s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are "
+        "ERR Can't execute '%.*s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET "
+        "are "
         "allowed in this context",
         shown_size(command->name), command->name.data());
   }

@@ -94,7 +94,8 @@ void cmd_ckquorum(Call& call) {
     return peer.is_member && (peer.is_myself || peer.is_reachable);
   }));
   const std::string count = std::to_string(usable) + " usable Sentinels. ";
-  const bool works = view.state == GroupView::State::kOk || view.state == GroupView::State::kElecting;
+  const bool works =
+      view.state == GroupView::State::kOk || view.state == GroupView::State::kElecting;
   if (works && usable >= view.majority)
     return call.reply.simple("OK " + count + "Quorum and failover authorization can be reached");
   call.reply.error("NOQUORUM " + count +
@@ -169,7 +170,8 @@ std::string sentinel_section(const Call& call) {
   std::string status = "status=odown,address=?:0";
   for (const Instance& master : instances_of(view, Role::kMaster)) {
     status = std::string(master.is_down ? "status=sdown" : "status=ok") +
-             ",address=" + master.peer.host + ":" + std::to_string(master.port(call.client.has_tls));
+             ",address=" + master.peer.host + ":" +
+             std::to_string(master.port(call.client.has_tls));
   }
   return "# Sentinel\r\n"
          "sentinel_masters:1\r\n"

@@ -30,9 +30,8 @@ void drop_front(std::string& buffer, size_t bytes) {
 
 Session::Session(Member& member, uint64_t id, bool has_tls)
     : member_(member),
-      client_{.id = id,
-              .has_tls = has_tls,
-              .is_logged_in = !member.settings().user.needs_password()} {}
+      client_{
+          .id = id, .has_tls = has_tls, .is_logged_in = !member.settings().user.needs_password()} {}
 
 void Session::run(Arena& scratch) {
   size_t used = 0;
