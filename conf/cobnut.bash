@@ -3,6 +3,7 @@ _cobnut_flags="
   --help
   --version
   --check-config
+  --try-failover
   --try-cluster
   --replicas
   --check-log

@@ -31,6 +31,8 @@ constexpr ActionFlag kActions[] = {
     {"-v", Action::kVersion, {}},
     {"--check-config", Action::kCheckConfig,
      "Report errors and options without effect in the configuration, and exit."},
+    {"--try-failover", Action::kTryCluster,
+     "A failover group of three servers on this machine, until Ctrl-C."},
     {"--try-cluster", Action::kTryCluster,
      "With a number: a cluster of this many masters on this machine, until Ctrl-C."},
     {"--replicas", Action::kTryCluster, "With --try-cluster: this many replicas for each master."},
@@ -48,7 +50,7 @@ constexpr ActionFlag kActions[] = {
     {"--print-command-syntax", Action::kPrintCommandSyntax, {}},
 };
 
-// The flags of kTryCluster have values, so they are sorted like options.
+// The flags of kTryCluster are sorted like options, since most of them have values.
 std::optional<Action> action_of(Bytes arg) {
   for (const ActionFlag& row : kActions) {
     if (row.flag == arg && row.action != Action::kTryCluster) return row.action;
@@ -97,6 +99,9 @@ class ArgvParser {
     } else if (const auto asked = action_of(arg)) {
       if (!action || *asked == Action::kHelp) action = asked;
       help_ = *asked == Action::kHelp;
+      open_ = false;
+    } else if (arg == "--try-failover") {  // It takes no value.
+      flags.push_back({"try-failover", {}});
       open_ = false;
     } else if (arg.starts_with("--")) {
       begin_flag(arg.substr(2), last || flag_follows);
@@ -181,11 +186,32 @@ void check_whole(ConfigLoader& loader) {
 }
 
 // With these options the nodes of a trial would get in each other's way, or could not be reached.
-constexpr Bytes kNotInTrials[] = {
-    "aclfile",         "bind",         "cluster-announce-*", "cluster-config-file",
-    "cluster-enabled", "cluster-port", "daemonize",          "include",
-    "logfile",         "pidfile",      "rename-command",     "replicaof",
-    "slaveof",         "tls-*",        "unixsocket",         "user"};
+constexpr Bytes kNotInTrials[] = {"aclfile",
+                                  "bind",
+                                  "cluster-announce-*",
+                                  "cluster-config-file",
+                                  "cluster-enabled",
+                                  "cluster-port",
+                                  "daemonize",
+                                  "include",
+                                  "logfile",
+                                  "pidfile",
+                                  "rename-command",
+                                  "replicaof",
+                                  "slaveof",
+                                  "tls-*",
+                                  "unixsocket",
+                                  "user",
+                                  "failover-peers",
+                                  "failover-vote-only",
+                                  "master-port",
+                                  "sentinel-port"};
+
+bool asks_for_group(const Flag& flag) { return flag.name == "try-failover"; }
+
+bool asks_for_trial(const Flag& flag) {
+  return asks_for_group(flag) || flag.name == "try-cluster" || flag.name == "replicas";
+}
 
 int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigLoader& loader) {
   const std::string text = join(flag.values, " ");
@@ -197,22 +223,28 @@ int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigLoader& l
   return least;
 }
 
-void read_trial_flag(const Flag& flag, ClusterTrial& trial, ConfigLoader& loader) {
+// `mode` is "--try-cluster" or "--try-failover".
+void read_trial_flag(const Flag& flag, const std::string& mode, ClusterTrial& trial,
+                     ConfigLoader& loader) {
   constexpr int64_t kFirstPortMax =
       UINT16_MAX - ClusterTrial::kBusPortAbove - ClusterTrial::kNodesMax;
   const std::string name = to_lower(flag.name);
-  if (name == "try-cluster") {
+  const bool is_cluster = mode == "--try-cluster";
+  if (name == "try-failover") {
+    if (!flag.values.empty()) loader.problems.emplace_back("--try-failover takes no value");
+  } else if (name == "try-cluster" && is_cluster) {
     trial.masters = number_of(flag, 1, ClusterTrial::kNodesMax, loader);
-  } else if (name == "replicas") {
+  } else if (name == "replicas" && is_cluster) {
     trial.replicas = number_of(flag, 0, ClusterTrial::kNodesMax - 1, loader);
   } else if (name == "port") {
     trial.first_port = number_of(flag, 1, kFirstPortMax, loader);
   } else if (name == "dir") {
     trial.dir = flag.values.size() == 1 ? flag.values[0] : "";
     if (trial.dir.empty()) loader.problems.emplace_back("--dir: needs one directory");
-  } else if (std::ranges::any_of(kNotInTrials,
-                                 [&](Bytes pattern) { return glob_match(pattern, name); })) {
-    loader.problems.push_back("--" + name + " cannot be used with --try-cluster");
+  } else if (asks_for_trial(flag) || std::ranges::any_of(kNotInTrials, [&](Bytes pattern) {
+               return glob_match(pattern, name);
+             })) {
+    loader.problems.push_back("--" + name + " cannot be used with " + mode);
   } else {
     read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
     trial.node_args.push_back("--" + flag.name);
@@ -226,14 +258,25 @@ void read_trial_http_ports(ClusterTrial& trial, ConfigLoader& loader) {
   trial.first_http_port = first;
   trial.http_bind = loader.options.http_bind;
   trial.console_ip = console_ip(loader.options);
-  const auto overlaps = [&](int64_t other) {
-    return other <= last && first < other + trial.nodes();
+  const auto overlaps = [&](int64_t other, int64_t count) {
+    return other <= last && first < other + count;
   };
   const std::string needed =
       "--http-port: the nodes need the ports " + to_text(first) + " to " + to_text(last);
   if (last > UINT16_MAX) loader.problems.push_back(needed + ", and the highest port is 65535");
-  if (overlaps(trial.first_port) || overlaps(trial.first_port + ClusterTrial::kBusPortAbove))
+  if (overlaps(trial.first_port, trial.client_ports()) ||
+      overlaps(trial.first_port + ClusterTrial::kBusPortAbove, trial.nodes()))
     loader.problems.push_back(needed + ", which overlap their client or bus ports");
+}
+
+void plan_trial_group(ClusterTrial& trial, const Options& options) {
+  trial.masters = 1;
+  trial.replicas = 2;
+  std::vector<std::string> peers;
+  for (int64_t port = trial.first_port; port < trial.first_port + trial.nodes(); port++)
+    peers.push_back("127.0.0.1:" + to_text(port));
+  trial.failover_peers = join(peers, " ");
+  trial.master_name = options.sentinel_master_name;
 }
 
 Result<CommandLine> parse_trial(const ArgvParser& sorted) {
@@ -241,9 +284,12 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   line.action = sorted.action.value_or(Action::kTryCluster);
   ConfigLoader loader;
   loader.problems = sorted.problems;
+  const bool is_group = std::ranges::any_of(sorted.flags, asks_for_group);
+  const std::string mode = is_group ? "--try-failover" : "--try-cluster";
   if (!sorted.file.empty() || sorted.from_stdin)
-    loader.problems.emplace_back("--try-cluster takes flags, and no configuration file");
-  for (const Flag& flag : sorted.flags) read_trial_flag(flag, line.trial, loader);
+    loader.problems.push_back(mode + " takes flags, and no configuration file");
+  for (const Flag& flag : sorted.flags) read_trial_flag(flag, mode, line.trial, loader);
+  if (is_group) plan_trial_group(line.trial, loader.options);
   if (line.trial.masters == 0) loader.problems.emplace_back("--replicas needs --try-cluster");
   if (line.trial.nodes() > ClusterTrial::kNodesMax) {
     loader.problems.push_back("--try-cluster starts at most " + to_text(ClusterTrial::kNodesMax) +
@@ -251,14 +297,11 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   }
   read_trial_http_ports(line.trial, loader);
   line.trial.password = loader.options.requirepass;
-  loader.options.cluster_enabled = true;  // as on each node
+  loader.options.cluster_enabled = !is_group;  // These two are as on each node.
+  loader.options.failover_peers = line.trial.failover_peers;
   loader.finish();
   if (!loader.problems.empty()) return Error{loader.problem_text()};
   return line;
-}
-
-bool asks_for_trial(const Flag& flag) {
-  return flag.name == "try-cluster" || flag.name == "replicas";
 }
 
 }  // namespace

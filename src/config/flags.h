@@ -16,7 +16,8 @@
 
 namespace cobnut {
 
-// What `--try-cluster` asks for. Its nodes listen on consecutive ports, the masters first.
+// What `--try-cluster` or `--try-failover` asks for. The nodes listen on consecutive ports, the
+// masters first. In a failover group the master-ports follow, and then the sentinel-ports.
 struct ClusterTrial {
   static constexpr int64_t kNodesMax = 100;
   static constexpr int64_t kBusPortAbove = 10000;  // a node's bus port, above its client port
@@ -28,10 +29,14 @@ struct ClusterTrial {
   std::vector<std::string> node_args;  // the other flags, which each node gets
   int64_t first_http_port = 0;         // 0 means that the nodes have no HTTP port
   std::vector<std::string> http_bind;
-  std::string console_ip;  // see console_address.h
-  std::string password;    // requirepass, with which the nodes also log in to each other
+  std::string console_ip;      // see console_address.h
+  std::string password;        // requirepass, with which the nodes also log in to each other
+  std::string failover_peers;  // It is set exactly for --try-failover.
+  std::string master_name;     // sentinel-master-name
 
+  bool is_group() const { return !failover_peers.empty(); }
   int64_t nodes() const { return masters * (1 + replicas); }
+  int64_t client_ports() const { return nodes() * (is_group() ? 3 : 1); }
 };
 
 struct CommandLine {
@@ -41,7 +46,7 @@ struct CommandLine {
     kHelpAll,               // --help all: print help_text_all()
     kVersion,               // --version, -v
     kCheckConfig,           // --check-config: it is good, or parse_command_line had failed
-    kTryCluster,            // --try-cluster N
+    kTryCluster,            // --try-cluster N, --try-failover
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE
     kPrintReferenceConfig,  // --print-reference-config: print reference_toml()
@@ -55,7 +60,7 @@ struct CommandLine {
   };
   Action action = Action::kRun;
   std::string path;    // the argument of --check-log or --dump-log
-  ClusterTrial trial;  // the settings for --try-cluster
+  ClusterTrial trial;  // the settings for --try-cluster and --try-failover
   Options options;
   std::vector<UserSetting> users;
   ConfigSource source;  // the file, and where the program was started

@@ -16,6 +16,7 @@
 #include "main/preflight.h"
 #include "main/run_server.h"
 #include "main/try_cluster.h"
+#include "main/try_failover.h"
 #include "memory/memory_limit.h"
 #include "metrics/metric_reference.h"
 #include "persist/aof/reader/log_report.h"
@@ -98,7 +99,7 @@ int run(std::span<const char* const> arguments) {
     case CommandLine::Action::kCheckConfig:
       return check_configuration(*line);
     case CommandLine::Action::kTryCluster:
-      return try_cluster(line->trial);
+      return line->trial.is_group() ? try_failover(line->trial) : try_cluster(line->trial);
     case CommandLine::Action::kCheckLog:
       return aof::check_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kDumpLog:

@@ -71,8 +71,8 @@ Status TrialNode::start(const std::vector<std::string>& flags) {
   const int log_fd = open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   if (log_fd < 0) return Error{"cannot write " + log + ": " + strerror(errno)};
 
-  std::vector<std::string> arguments = {*program, "--cluster-enabled", "yes",   "--bind",  kHost,
-                                        "--port", to_text(port_),      "--dir", directory_};
+  std::vector<std::string> arguments = {*program,       "--bind", kHost,     "--port",
+                                        to_text(port_), "--dir",  directory_};
   if (!password_.empty()) arguments.insert(arguments.end(), {"--masterauth", password_});
   arguments.insert(arguments.end(), flags.begin(), flags.end());
   const pid_t parent = getpid();

@@ -1,4 +1,4 @@
-// One node of `--try-cluster`: a child process that runs this program on 127.0.0.1. The node stops
+// One node of a trial (trial.h): a child process that runs this program on 127.0.0.1. The node stops
 // when its parent ends, however that happens. Main thread.
 #pragma once
 
@@ -34,7 +34,9 @@ class TrialNode {
   bool says(const std::string& command, Bytes part) const {
     return ask(command).find(part) != std::string::npos;
   }
+  bool is_master() const { return says("INFO replication", "role:master"); }
   std::string end_of_log() const;
+  std::string name() const { return "the node on port " + std::to_string(port_); }
 
   int64_t port() const { return port_; }
   pid_t pid() const { return pid_; }

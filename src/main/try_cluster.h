@@ -1,6 +1,5 @@
 // `cobnut --try-cluster`: starts the nodes of a cluster on 127.0.0.1, joins them, and ends them at
-// Ctrl-C. Each node is a process of its own, so that a user can kill one and watch the others.
-// This process serves nothing, and has only its main thread.
+// Ctrl-C.
 #pragma once
 
 #include "config/flags.h"
