@@ -1,0 +1,174 @@
+"""Client libraries and job queues through the failovers of a group: `make applications`.
+
+All chosen programs write at once, each through sentinel-port and through master-port. One that has a setting for
+retries runs with and without it. After each change of the master, all must write again while the old master is down.
+A scenario prints a table. It fails if an acknowledged write is lost, or if a rolling restart applies one twice.
+The first run installs the programs' packages into build/compat/failover.
+"""
+from __future__ import annotations
+
+import argparse
+import functools
+import itertools
+import os
+import time
+from collections.abc import Callable
+
+from tests.harness import Case, Runner, Suite, within
+from tests.harness.failover_group import Member
+from tests.harness.marks import long
+from tests.harness.runner import named, positive
+
+from .application import Application, Result
+from .deployments import Control, Deployment
+from .programs import LIBRARIES, QUEUES, Program, install
+
+KILL_TIMEOUT_MS = 1500
+RESTART_TIMEOUT_MS = 15_000  # a busy machine must not add an unplanned failover
+RECOVERY_SECONDS = 180
+# RQ and Celery run an interrupted job again only after some timeouts of their own.
+DRAIN_SECONDS = 240
+POLL_SECONDS = 0.2
+
+
+class Trial:
+    """The servers, and the applications that use them."""
+
+    def __init__(self, group: Deployment, options: argparse.Namespace, programs: dict[str, Program],
+                 timeout_ms: int) -> None:
+        self.group, self.options = group, options
+        self.applications: list[Application] = []
+        group.deploy(timeout_ms)
+        routes = {route: group.open_route(route) for route in group.routes if route in options.routes}
+        for (name, program), route, setting in itertools.product(programs.items(), routes, options.settings):
+            if name in options.programs and (setting == "defaults" or program.has_retry_setting):
+                variables = {**routes[route], "RETRIES": "yes" if setting == "retries" else "",
+                             "PAUSE_MS": str(options.job_pause_ms if program.worker else options.pause_ms)}
+                application = Application(f"{name}.{route}.{setting}", program, group.folder, variables)
+                group.endings.callback(application.close)
+                self.applications.append(application)
+                self.await_progress([application])  # programs that start at once would starve the servers
+
+    def await_all(self, applications: list[Application], holds: Callable[[Application], bool],
+                  seconds: float) -> list[str]:
+        """Returns the keys of those for which the condition does not come true in time."""
+        def pending() -> list[str]:
+            for application in self.applications:
+                application.supervise()
+            return [application.key for application in applications if not holds(application)]
+
+        within(seconds, lambda: not pending(), POLL_SECONDS)
+        return pending()
+
+    def await_progress(self, applications: list[Application]) -> None:
+        """Each count must rise by two, because the first write may have begun earlier."""
+        def has_progressed(application: Application) -> bool:
+            return all(now >= then + 2 for now, then in zip(application.progress(), before[application]))
+
+        before = {application: application.progress() for application in applications}
+        stuck = self.await_all(applications, has_progressed, RECOVERY_SECONDS)
+        assert not stuck, f"no progress for {RECOVERY_SECONDS} s: {', '.join(stuck)}"
+
+    def replace(self, member: Member, end: Callable[[Member], None]) -> None:
+        """Ends the member, and starts it again when all applications have done without it."""
+        end(member)
+        self.group.master()
+        self.await_progress(self.applications)
+        self.group.start(member)
+        self.group.await_whole()
+        time.sleep(self.options.interval)
+
+    def kill_masters(self) -> None:
+        for _ in range(self.options.kills):
+            self.replace(self.group.await_whole(), self.group.kill)
+
+    def restart_members(self) -> None:
+        """The master comes last, so each rolling restart has one handover."""
+        for _ in range(self.options.restarts):
+            for member in [*self.group.replicas(), self.group.master()]:
+                self.replace(member, self.group.stop)
+
+    def applied_by(self, application: Application) -> list[int]:
+        if application.worker:
+            return application.jobs_done()
+        return [int(number) for number in self.group.ask("LRANGE", application.key, 0, -1)]
+
+    def finish(self) -> dict[str, Result]:
+        """Stops the writers, lets the workers run the remaining jobs, and prints the table."""
+        for application in self.applications:
+            application.stop_writer()
+        self.await_all([application for application in self.applications if application.worker],
+                       lambda queue: queue.acknowledged.keys() <= set(queue.jobs_done()), DRAIN_SECONDS)
+        results = {application.key: application.result(self.applied_by(application))
+                   for application in self.applications}
+        for key, row in [("", Result._fields), *results.items()]:
+            print(f"{key:<32}", *(f"{value:>{len(field)}}" for field, value in zip(Result._fields, row)), sep="  ")
+        for application in self.applications:
+            for error, count in application.errors().most_common():
+                print(f"{application.key}: {count} times {error}")
+        return results
+
+
+def check(results: dict[str, Result], *counts: str) -> None:
+    """These counts must be 0 for all applications."""
+    found = [f"{key}: {getattr(result, count)} {count}"
+             for key, result in results.items() for count in counts if getattr(result, count)]
+    assert not found, ", ".join(found)
+
+
+def through_kills(trial: Trial) -> None:
+    """A library that repeats a write whose reply is missing may apply it twice."""
+    trial.kill_masters()
+    check(trial.finish(), "lost")
+
+
+def through_restarts(trial: Trial) -> None:
+    trial.restart_members()
+    check(trial.finish(), "lost", "twice", "failed_but_applied")
+
+
+@long
+def libraries_kills(group: Deployment, options: argparse.Namespace) -> None:
+    """client libraries find each new master after a kill"""
+    through_kills(Trial(group, options, LIBRARIES, KILL_TIMEOUT_MS))
+
+
+@long
+def libraries_restarts(group: Deployment, options: argparse.Namespace) -> None:
+    """counts the commands of client libraries that fail in rolling restarts"""
+    through_restarts(Trial(group, options, LIBRARIES, RESTART_TIMEOUT_MS))
+
+
+@long
+def queues_kills(group: Deployment, options: argparse.Namespace) -> None:
+    """job queues run each acknowledged job, though masters are killed"""
+    through_kills(Trial(group, options, QUEUES, KILL_TIMEOUT_MS))
+
+
+@long
+def queues_restarts(group: Deployment, options: argparse.Namespace) -> None:
+    """job queues run each acknowledged job once in rolling restarts"""
+    through_restarts(Trial(group, options, QUEUES, RESTART_TIMEOUT_MS))
+
+
+SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, queues_kills, queues_restarts]),
+              packages="applications")
+
+
+def main() -> int:
+    programs = LIBRARIES | QUEUES
+    runner = Runner(SUITE)
+    for option, choices in (("--programs", list(programs)), ("--routes", Deployment.routes),
+                            ("--settings", ["defaults", "retries"])):
+        runner.add_argument(option, nargs="+", choices=choices, default=choices, help="default: all")
+    for option, default, what in (("--kills", 10, "killed masters"), ("--restarts", 5, "rolling restarts"),
+                                  ("--pause-ms", 100, "time between a library's writes"),
+                                  ("--job-pause-ms", 500, "time between two jobs"),
+                                  ("--interval", 6, "seconds for which the group is whole between two faults")):
+        runner.add_argument(option, type=positive, default=default, metavar="N", help=f"{what}; default: {default}")
+    runner.add_argument("--control", type=os.path.abspath, metavar="PATH",
+                        help="runs this valkey-server 9 with its Sentinels, in place of Cobnut")
+    options = runner.parse()
+    install({programs[name].language for name in options.programs})
+    make_fixture = functools.partial(*(Control, options.control) if options.control else (Deployment, options.binary))
+    return runner.run([Case(name, scenario, make_fixture, [options]) for name, scenario in runner.chosen().items()])
