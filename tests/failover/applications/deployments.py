@@ -121,7 +121,8 @@ class Control(Deployment):
         follow = all(wanted.items() <= member.glance("replication").items()
                      for member in self.members if member is not master)
         with contextlib.suppress(ConnectionError):
-            flags = [row[b"flags"] for member in self.members for subcommand in ("MASTERS", "REPLICAS", "SENTINELS")
+            flags = [row[b"flags"].removesuffix(b",master_down")  # a Sentinel's last vote outlasts the failover
+                     for member in self.members for subcommand in ("MASTERS", "REPLICAS", "SENTINELS")
                      for row in self.rows_at(member, subcommand)]
             if follow and flags == [b"master", b"slave", b"slave", b"sentinel", b"sentinel"] * len(self.members):
                 return master

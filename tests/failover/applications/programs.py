@@ -42,7 +42,7 @@ QUEUES = {
                         "-q", "{key}"], has_retry_setting=True),
     "rq": Program("python", [PYTHON, "rq_jobs.py", "produce"], [PYTHON, "rq_jobs.py", "work"], has_retry_setting=True),
     "celery": Program("python", [PYTHON, "celery_jobs.py"],
-                      [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2"]),
+                      [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", "--loglevel", "INFO"]),
     "bullmq": Program("node", ["node", "bullmq_jobs.mjs", "produce"], ["node", "bullmq_jobs.mjs", "work"]),
 }
 
