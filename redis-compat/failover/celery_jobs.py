@@ -2,7 +2,7 @@
 import os
 
 from celery import Celery
-from environment import ADDRESSES, MASTER_NAME, PASSWORD, keep_writing, report_job
+from environment import ADDRESSES, MASTER_NAME, PASSWORD, RETRIES, keep_writing, report_job
 
 scheme = "sentinel" if MASTER_NAME else "redis"
 app = Celery("celery_jobs", broker=";".join(f"{scheme}://:{PASSWORD}@{host}:{port}" for host, port in ADDRESSES))
@@ -13,6 +13,8 @@ app.conf.broker_transport_options = {
     "visibility_timeout": 30,
     **({"master_name": MASTER_NAME} if MASTER_NAME else {}),
 }
+if RETRIES:
+    app.conf.task_publish_retry_policy = {"max_retries": 50}
 
 task = app.task(report_job, name="report_job")
 

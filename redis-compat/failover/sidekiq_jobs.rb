@@ -8,7 +8,7 @@ else
   {name: ENV["MASTER_NAME"], sentinels: addresses}
 end
 redis[:password] = ENV["PASSWORD"]
-redis[:reconnect_attempts] = [0.25] * 40 unless ENV["RETRIES"].empty?
+redis[:reconnect_attempts] = [0.1, 0.5, 1, 2, 2] unless ENV["RETRIES"].empty?
 Sidekiq.configure_client { |config| config.redis = redis }
 Sidekiq.configure_server { |config| config.redis = redis }
 

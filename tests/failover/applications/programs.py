@@ -34,7 +34,7 @@ LIBRARIES = {
     "go-redis": Program("go", ["./go_redis"], has_retry_setting=True),
     "jedis": Program("java", [*JAVA, "JedisWriter"], has_retry_setting=True),
     "lettuce": Program("java", [*JAVA, "LettuceWriter"]),
-    "redisson": Program("java", [*JAVA, "RedissonWriter"], has_retry_setting=True),
+    "redisson": Program("java", [*JAVA, "RedissonWriter"]),
 }
 QUEUES = {
     "sidekiq": Program("ruby", ["ruby", "sidekiq_jobs.rb"],
@@ -42,7 +42,8 @@ QUEUES = {
                         "-q", "{key}"], has_retry_setting=True),
     "rq": Program("python", [PYTHON, "rq_jobs.py", "produce"], [PYTHON, "rq_jobs.py", "work"], has_retry_setting=True),
     "celery": Program("python", [PYTHON, "celery_jobs.py"],
-                      [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", "--loglevel", "INFO"]),
+                      [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", "--loglevel", "INFO"],
+                      has_retry_setting=True),
     "bullmq": Program("node", ["node", "bullmq_jobs.mjs", "produce"], ["node", "bullmq_jobs.mjs", "work"]),
 }
 
