@@ -1,7 +1,7 @@
 import java.util.List;
 import java.util.function.Consumer;
 
-/** What the environment tells a program in Java, and its loop. README.md describes both. */
+/** What the environment tells a program in Java, and its loop. ../README.md describes both. */
 class Environment {
     static final List<String> ADDRESSES = List.of(System.getenv("ADDRESSES").split(","));
     static final String KEY = System.getenv("KEY");

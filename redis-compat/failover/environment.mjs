@@ -1,4 +1,4 @@
-// What the environment tells a program in JavaScript, and its loop. README.md describes both.
+// What the environment tells a program in JavaScript, and its loop. ../README.md describes both.
 import { setTimeout } from "node:timers/promises";
 
 export const { KEY: key, MASTER_NAME: name, PASSWORD: password } = process.env;

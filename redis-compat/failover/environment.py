@@ -1,4 +1,4 @@
-"""What the environment tells a program in Python, and its loop. README.md describes both."""
+"""What the environment tells a program in Python, and its loop. ../README.md describes both."""
 import itertools
 import os
 import time

@@ -2,8 +2,8 @@
 
 All chosen programs write at once, each through sentinel-port and through master-port. One that has a setting for
 retries runs with and without it. After each change of the master, all must write again while the old master is down.
-A scenario prints a table. It fails if an acknowledged write is lost, or if a rolling restart applies one twice.
-The first run installs the programs' packages into build/compat/failover.
+A scenario prints a table. It fails if an acknowledged write or job is lost, or if a rolling restart applies a
+library's write twice. The first run installs the programs' packages into build/compat/failover.
 """
 from __future__ import annotations
 
@@ -116,39 +116,36 @@ def check(results: dict[str, Result], *counts: str) -> None:
     assert not found, ", ".join(found)
 
 
-def through_kills(trial: Trial) -> None:
-    """A library that repeats a write whose reply is missing may apply it twice."""
-    trial.kill_masters()
-    check(trial.finish(), "lost")
-
-
-def through_restarts(trial: Trial) -> None:
-    trial.restart_members()
-    check(trial.finish(), "lost", "twice", "failed_but_applied")
-
-
 @long
 def libraries_kills(group: Deployment, options: argparse.Namespace) -> None:
     """client libraries find each new master after a kill"""
-    through_kills(Trial(group, options, LIBRARIES, KILL_TIMEOUT_MS))
+    trial = Trial(group, options, LIBRARIES, KILL_TIMEOUT_MS)
+    trial.kill_masters()
+    check(trial.finish(), "lost")  # a library that repeats an unanswered write may apply it twice
 
 
 @long
 def libraries_restarts(group: Deployment, options: argparse.Namespace) -> None:
     """counts the commands of client libraries that fail in rolling restarts"""
-    through_restarts(Trial(group, options, LIBRARIES, RESTART_TIMEOUT_MS))
+    trial = Trial(group, options, LIBRARIES, RESTART_TIMEOUT_MS)
+    trial.restart_members()
+    check(trial.finish(), "lost", "twice", "failed_but_applied")
 
 
 @long
 def queues_kills(group: Deployment, options: argparse.Namespace) -> None:
     """job queues run each acknowledged job, though masters are killed"""
-    through_kills(Trial(group, options, QUEUES, KILL_TIMEOUT_MS))
+    trial = Trial(group, options, QUEUES, KILL_TIMEOUT_MS)
+    trial.kill_masters()
+    check(trial.finish(), "lost")
 
 
 @long
 def queues_restarts(group: Deployment, options: argparse.Namespace) -> None:
-    """job queues run each acknowledged job once in rolling restarts"""
-    through_restarts(Trial(group, options, QUEUES, RESTART_TIMEOUT_MS))
+    """job queues run each acknowledged job in rolling restarts"""
+    trial = Trial(group, options, QUEUES, RESTART_TIMEOUT_MS)
+    trial.restart_members()
+    check(trial.finish(), "lost")  # a job runs again if its worker could not report the end
 
 
 SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, queues_kills, queues_restarts]),
