@@ -310,7 +310,7 @@ void cmd_failover(Context& cx, Args args) {
   refused.empty() ? cx.reply.ok() : cx.reply.error(refused);
 }
 
-constexpr uint64_t kChangesRole = kAdmin | kNoscript | kStale | kAtHome | kClusterAdmin;
+constexpr uint64_t kChangesRole = kAdmin | kNoscript | kStale | kSolo | kAtHome | kClusterAdmin;
 constexpr uint64_t kReplicaofFlags = kChangesRole | kNoAsyncLoading;
 constexpr Bytes kReplicaofSyntax = "args{host-port{host port:integer} | no-one{NO ONE}}";
 
