@@ -21,10 +21,12 @@ void Clients::forget_writes() {
 }
 
 void Clients::request(size_t key, bool writes) {
-  for (size_t machine = 0; machine < network_.size(); machine++) {
-    if (network_[machine].is_alive() && is_owned(network_[machine].process.slots[slot_of_key(key)]))
-      send(machine, {key, writes, false, judge_.acknowledged(key), round_});
-  }
+  for (size_t machine = 0; machine < network_.size(); machine++) request_at(machine, key, writes);
+}
+
+void Clients::request_at(size_t machine, size_t key, bool writes) {
+  if (network_[machine].is_alive() && is_owned(network_[machine].process.slots[slot_of_key(key)]))
+    send(machine, {key, writes, false, judge_.acknowledged(key), round_});
 }
 
 void Clients::send(size_t machine, const Request& request) {

@@ -15,6 +15,7 @@ class Clients {
   explicit Clients(Network& network) : network_(network) {}
 
   void request(size_t key, bool writes);
+  void request_at(size_t machine, size_t key, bool writes);  // only at this machine
   Judge& judge() { return judge_; }
   // The keys for which a write was acknowledged that began after the last forget_writes().
   const std::bitset<kSimulatedKeys>& written() const { return written_; }

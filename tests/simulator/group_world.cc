@@ -72,13 +72,28 @@ void GroupWorld::form() {
   comes_to_rest();
 }
 
+// A write that waits at a master that is cut off holds back the reads of its slot, and would hide a
+// stale read. So half of the keys are written only at a master that reaches a majority.
 void GroupWorld::pass(int64_t ms) {
   constexpr int64_t kStepMs = 40, kKeys = 4;
   for (const int64_t end_ms = now_ms() + ms; now_ms() < end_ms;) {
     run_for(std::min(end_ms - now_ms(), 1 + random_below(kStepMs)));
-    clients_.request(random_below(kKeys), has_writers_ && chance(2));
+    const size_t key = random_below(kKeys);
+    const bool writes = has_writers_ && chance(2);
+    if (!writes || key < kKeys / 2) {
+      clients_.request(key, writes);
+    } else if (const std::optional<size_t> leader = master(); leader && reaches_most(*leader)) {
+      clients_.request_at(*leader, key, true);
+    }
     tend_machines();
   }
+}
+
+bool GroupWorld::reaches_most(size_t machine) {
+  const auto is_reached = [&](size_t member) {
+    return member == machine || !is_cut(machine, member);
+  };
+  return 2 * static_cast<size_t>(std::ranges::count_if(listed_, is_reached)) > listed_.size();
 }
 
 bool GroupWorld::pass_until(const std::function<bool()>& is_met, int64_t limit_ms) {

@@ -49,6 +49,7 @@ class GroupWorld : private Network {
   void form();
   void pass(int64_t ms);
   bool pass_until(const std::function<bool()>& is_met, int64_t limit_ms);
+  bool reaches_most(size_t machine);
   void tend_machines();
   void set_peers(size_t machine);
   bool is_ready(size_t machine);

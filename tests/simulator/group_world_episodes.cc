@@ -88,9 +88,10 @@ void GroupWorld::change_members() {
     const auto next = concerned.begin() + random_below(concerned.size());
     const size_t machine = *next;
     concerned.erase(next);
+    const bool is_listed = std::ranges::count(listed_, machine) != 0;
+    if (!is_listed && chance(2)) continue;  // A member that goes need not be told.
     say(machine, "It gets the new failover-peers");
     set_peers(machine);
-    const bool is_listed = std::ranges::count(listed_, machine) != 0;
     if (is_listed && !(*this)[machine].is_alive()) fates_[machine].starts_ms = now_ms();
     if (chance(4)) strike(master().value_or(machine));
   }

@@ -117,6 +117,10 @@ class Network {
   void kill(size_t machine, Death death = Death::kCrash);
   void pause(size_t machine, int64_t ms);
   void cut(size_t from, size_t to, int64_t ms, Port port = Port::kBoth);  // one way
+  bool is_cut(size_t one, size_t other) const {  // at the bus, in either direction
+    return now_ms_ <
+           std::max(cut_until_ms(one, other, Port::kBus), cut_until_ms(other, one, Port::kBus));
+  }
   void break_links(size_t machine);
 
   // Runs `run` in the process that this machine has now, unless that ends before.

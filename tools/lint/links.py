@@ -18,7 +18,7 @@ LINK = re.compile(r"^```.*?^```|`[^`\n]+`|\[[^\]\n]*\]\((?P<target>[^)\s]+)\)", 
 MENTION = re.compile(r"\w+://\S+|\]\([^)\s]+\)|(?<![\w./*-])(?P<name>[\w./-]*\w\.md)\b(?:#(?P<anchor>[\w-]+))?")
 GENERATED = re.compile(r"<!-- ([\w-]+) -->.*?<!-- /\1 -->", re.DOTALL)  # by tools/docs
 INDEX = "docs/README.md"
-WORDS_MAX = 47_000  # of the front page and the manual, without benchmarks and generated parts
+WORDS_MAX = 50_000  # of the front page and the manual, without benchmarks and generated parts
 
 
 def anchors(text: str) -> set[str]:

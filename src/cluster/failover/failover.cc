@@ -33,13 +33,15 @@ const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& 
   return best;
 }
 
-// A master cannot take itself off the list, so its successor does.
-bool is_unlisted_master(const BusContext& bus) {
-  const auto is_other = [&](const Peer& peer) {
-    return !peer.is_listed || (peer.answers && peer.id != bus.myself().id);
-  };
-  return bus.myself().has_slots() && !bus.copy.is_deposed() && peers_agree(bus) &&
-         std::ranges::all_of(bus.failover.peers, is_other);
+// A master cannot take itself off the list, so a successor does. The first listed member that is
+// ready orders that handover.
+bool must_replace_unlisted_master(const BusContext& bus) {
+  const Peer* const master = peer_with(bus, bus.myself().head().id);
+  if (master == nullptr || master->is_listed || !peers_agree(bus)) return false;
+  NodeIds ready;
+  for (const Peer& peer : bus.failover.peers)
+    if (peer.is_listed && peer.answers && peer.report.is_ready) ready.push_back(peer.id);
+  return !ready.empty() && std::ranges::min(ready) == bus.myself().id;
 }
 
 }  // namespace
@@ -93,7 +95,7 @@ void Failover::tick(BusContext& bus) {
   const auto is_on_its_way = [](const Peer& peer) { return peer.answers && !peer.report.is_ready; };
   maintain_peer_links(bus, status_.state != GroupView::State::kOk ||
                                std::ranges::any_of(bus.failover.peers, is_on_its_way));
-  if (is_unlisted_master(bus) &&
+  if (status_.state == GroupView::State::kOk && must_replace_unlisted_master(bus) &&
       bus.since(ordered_ms_) >= 3 * bus.settings.manual_failover_timeout_ms)
     static_cast<void>(hand_over(bus, {}));  // A later tick tries again.
 }

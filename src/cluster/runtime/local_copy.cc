@@ -76,6 +76,7 @@ void LocalCopy::change_role(const action::SetRole& role) {
   MutexLock lock(mutex_);
   if (role.first_gate != 0) {
     first_gate_ = std::max(first_gate_, role.first_gate);
+    gate_.is_ruled = true;  // The gate stays closed until that one comes.
     gate_.epoch = 0;
   }
   if (role.is_master) return;

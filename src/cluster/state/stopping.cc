@@ -1,6 +1,7 @@
 #include "cluster/state/stopping.h"
 
 #include "cluster/backups/group.h"
+#include "cluster/failover/group_status.h"
 #include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
@@ -60,7 +61,10 @@ bool holds_up_replies(const BusContext& bus) {
 
 void Stopping::begin(BusContext& bus, Handover& handover, const input::Stop& stop) {
   *this = {};
-  if (!stop.fails_over && bus.settings.seeds.empty() && bus.settings.backup_count == 0) {
+  const bool is_outside_group =
+      bus.is_failover_group() && (!bus.failover.is_formed() || is_removed(bus));
+  if (is_outside_group ||
+      (!stop.fails_over && bus.settings.seeds.empty() && bus.settings.backup_count == 0)) {
     bus.actions->may_stop = true;
     return;
   }
