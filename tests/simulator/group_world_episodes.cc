@@ -50,23 +50,27 @@ void GroupWorld::outlive_minority() {
   for (const size_t victim : victims) fates_[victim].starts_ms = now_ms();
 }
 
-// The replica also gets the news that the master has failed, when that is no longer true.
+// The master is away for a while, during which no replica may run. Then it reaches all but one, which
+// still has the news that the master has failed.
 void GroupWorld::cut_off_one_replica() {
   const size_t leader = *master(), replica = any_member();
-  if (replica == leader) return;
-  cut_between(leader, replica, 13 * kTimeoutMs, chance(2) ? Port::kBus : Port::kBoth);
-  pass(3 * kTimeoutMs / 2);
+  const uint64_t epoch = view(leader).current_epoch;
+  const auto allow_elections = [this](bool allows) {
+    for (const size_t member : listed_) {
+      (*this)[member].settings.replica_no_failover = !allows;
+      step(member, (*this)[member].settings);
+    }
+  };
+  has_writers_ = chance(2);
+  allow_elections(false);
   for (const size_t member : listed_)
-    if (member != leader && member != replica)
-      cut_between(leader, member, 3 * kTimeoutMs / 2, Port::kBus);
-  pass(3 * kTimeoutMs / 4);
-  pause(replica, 3 * kTimeoutMs);
-  pass(5 * kTimeoutMs);
-  if (!takes_writes(3 * kTimeoutMs) || !master()) return fail("one cut link stops the group");
-  const size_t heard = *master();
-  const uint64_t epoch = view(heard).current_epoch;
-  pass(2 * kTimeoutMs);
-  if (view(heard).current_epoch != epoch) fail("one cut link disturbs a master that most hear");
+    if (member != leader)
+      cut_between(leader, member, (member == replica ? 10 : 2) * kTimeoutMs, Port::kBus);
+  pass(4 * kTimeoutMs);
+  allow_elections(true);
+  pass(3 * kTimeoutMs);
+  if (!takes_writes(2 * kTimeoutMs) || view(leader).current_epoch != epoch)
+    fail("one cut link disturbs a master that most members hear");
 }
 
 // The operator adds, removes or exchanges members, and sets the option at one server after the other.

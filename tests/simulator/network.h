@@ -10,6 +10,7 @@
 // epoch has two winners; and every message and nodes.conf that a node writes can be read.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>

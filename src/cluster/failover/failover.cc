@@ -198,6 +198,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .is_ready = status_.readiness == NodeReadiness::kReady,
                        .has_link = !is_master && data.link_down_ms == 0,
                        .can_lose_one = is_master && status_.can_lose_one,
+                       .promise = promise_as_witness(bus),
                        .history = data.history,
                        .offset = data.history_offset,
                        .sentinel_port = settings.sentinel_port,

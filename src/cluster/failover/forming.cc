@@ -148,6 +148,9 @@ Status take_replicaof(BusContext& bus, const admin_request::ReplicaOf& request) 
 
 Status found_group_alone(BusContext& bus) {
   if (bus.settings.failover.only_votes) return Error{"This member only votes, and holds no keys"};
+  if (bus.failover.membership.members.lists.back() == NodeIds{bus.myself().id} &&
+      bus.myself().has_slots())
+    return Error{"This member has founded a new group already"};
   if (bus.replication.syncs) return Error{"This member is loading its data"};
   if (!bus.can_save) return Error{"This member cannot save its cluster-config-file"};
   for (const Peer& peer : bus.failover.peers) {

@@ -123,6 +123,20 @@ bool lacks_majority(const BusContext& bus) {
   return bus.since(std::max(confirmed_at_ms(bus), bus.failover.formed_ms)) >= bus.timeout_ms();
 }
 
+uint64_t promise_as_witness(const BusContext& bus) {
+  const auto own = bus.witnessed.find(bus.failover.membership.group);
+  return own == bus.witnessed.end() ? 0 : own->second.witness.promise.epoch();
+}
+
+bool do_members_vouch(const BusContext& bus, int64_t since_ms) {
+  return bus.is_failover_group() && is_majority(bus, [&](const Node& member) {
+           if (&member == &bus.myself()) return promise_as_witness(bus) <= bus.copy.term;
+           const Peer* const peer = peer_with(bus, member.id);
+           return peer != nullptr && peer->heard_ms >= since_ms &&
+                  peer->report.promise <= bus.copy.term;
+         });
+}
+
 GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
   GroupStatus status = {.state = state_of(bus, has_begun_term)};
   status.readiness = readiness_in_group(bus, status.state);

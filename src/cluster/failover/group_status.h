@@ -14,6 +14,12 @@ bool is_removed(const BusContext& bus);
 // Returns true if no majority of the members has answered this node for a node timeout.
 bool lacks_majority(const BusContext& bus);
 
+uint64_t promise_as_witness(const BusContext& bus);
+
+// Returns true if a majority have reported since then that they have promised no epoch after this
+// master's term. Then no successor had been elected, because each needs the promises of a majority.
+bool do_members_vouch(const BusContext& bus, int64_t since_ms);
+
 struct GroupStatus {
   GroupView::State state = GroupView::State::kForming;
   NodeId master;  // only in the state kOk

@@ -26,9 +26,10 @@ std::string write_report(const PeerReport& report) {
   for (size_t i = 0; i < std::size(kReportFlags); i++)
     flags |= uint64_t{report.*kReportFlags[i]} << i;
   std::string text = write_membership(report.membership) + " " + report.peers + " " +
-                     std::to_string(flags) + " " + report.history + " " +
-                     std::to_string(report.offset) + " " + std::to_string(report.sentinel_port) +
-                     " " + std::to_string(report.master_port) + " " + report.token + " ";
+                     std::to_string(flags) + " " + std::to_string(report.promise) + " " +
+                     report.history + " " + std::to_string(report.offset) + " " +
+                     std::to_string(report.sentinel_port) + " " +
+                     std::to_string(report.master_port) + " " + report.token + " ";
   for (const auto& [name, checksum] : report.fingerprints)
     text += name + "=" + std::to_string(checksum) + ",";
   text += " ";
@@ -81,6 +82,7 @@ std::optional<PeerReport> read_report(Bytes text) {
   const uint64_t flags = number(UINT64_MAX);
   for (size_t i = 0; i < std::size(kReportFlags); i++)
     report.*kReportFlags[i] = (flags >> i & 1) != 0;
+  report.promise = number(UINT64_MAX);
   report.history = word();
   report.offset = number(UINT64_MAX);
   report.sentinel_port = static_cast<uint16_t>(number(UINT16_MAX));

@@ -5,7 +5,8 @@
 //
 // Only a report has more. It consists of these words, with one space between them:
 //
-//   membership peers flags history offset sentinel-port master-port token fingerprints entries
+//   membership peers flags promise history offset sentinel-port master-port token
+//   fingerprints entries
 //
 // The last two are lists of the form "name=checksum," and "id=host:port@bus-port,".
 //
@@ -35,7 +36,8 @@ struct PeerReport {
   bool has_link = false;      // Its replication link is up.
   bool can_lose_one = false;  // Only a master sets it.
 
-  std::string history;  // the replication id to which `offset` belongs
+  uint64_t promise = 0;  // the epoch that it has promised as a witness of its group
+  std::string history;   // the replication id to which `offset` belongs
   uint64_t offset = 0;
   uint16_t sentinel_port = 0, master_port = 0;
   std::string token;

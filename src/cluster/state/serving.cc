@@ -83,7 +83,7 @@ void Serving::recover_lease(BusContext& bus, int64_t confirmed_ms) {
     if (is_needed || node->master == &bus.myself()) ping(bus, *node);
   }
   if (confirmed_ms < lapsed_ms_ || bus.since(confirmed_ms) >= lease_length_ms(bus) ||
-      !is_vouched_for(bus, lapsed_ms_)) {
+      !(is_vouched_for(bus, lapsed_ms_) || do_members_vouch(bus, lapsed_ms_))) {
     resumes_ms_ = kForever;
     return;
   }

@@ -68,6 +68,7 @@ void Stopping::begin(BusContext& bus, Handover& handover, const input::Stop& sto
     bus.actions->may_stop = true;
     return;
   }
+  was_master_ = bus.myself().has_slots();
   began_ms_ = copied_ms_ = handed_ms_ = bus.now_ms;
   advance(bus, handover);
 }
@@ -84,7 +85,7 @@ void Stopping::advance(BusContext& bus, Handover& handover) {
   } else if (bus.since(copied_ms_) < bus.settings.manual_failover_timeout_ms &&
              handover.pursue(bus)) {
     handed_ms_ = bus.now_ms;
-  } else if (!awaits_release(bus)) {
+  } else if (!awaits_release(bus) && !awaits_link(bus)) {
     end(bus);
   }
 }
@@ -108,6 +109,13 @@ bool Stopping::awaits_release(BusContext& bus) const {
   if (master_goes_too_ || !holds_up_replies(bus) || is_last_copy(bus)) return false;
   const int64_t waited_ms = bus.since(handed_ms_);
   return waited_ms < kStayMs || (waited_ms < kStayMs + kReleaseMs && !may_leave_group(bus));
+}
+
+// A master that has handed over learns its successor's replication id from the first link. Without
+// that, its next start would need a full sync.
+bool Stopping::awaits_link(const BusContext& bus) const {
+  return bus.is_failover_group() && was_master_ && !bus.myself().is_master() &&
+         bus.replication.link_down_ms != 0 && bus.since(handed_ms_) < kReconnectMs;
 }
 
 void Stopping::end(BusContext& bus) {

@@ -16,12 +16,14 @@ class Stopping {
  private:
   bool awaits_copy(const BusContext& bus) const;
   bool awaits_release(BusContext& bus) const;
+  bool awaits_link(const BusContext& bus) const;
   void end(BusContext& bus);
 
   int64_t began_ms_ = kNever;
   int64_t copied_ms_ = kNever;  // when the wait for a second copy ended
   int64_t handed_ms_ = kNever;  // when the wait for a successor ended
   bool has_told_ = false;       // the log says that it waits
+  bool was_master_ = false;
   bool master_goes_too_ = false;
 };
 
