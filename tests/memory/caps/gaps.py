@@ -3,7 +3,8 @@ from tests.harness import Fixture, resp
 from tests.harness.capped import MB, Capped
 
 MAXMEMORY_MB = 96
-ALLOWED_MB = MAXMEMORY_MB + 32 + 2  # and the buffers of the client
+# docs/operating/sizing.md allows 1 %, 32 MB, and 0.5 MB for each of the two threads. The client's buffers take 2 MB.
+ALLOWED_MB = MAXMEMORY_MB * 1.01 + 32 + 1 + 2
 CACHE = ["--maxmemory", f"{MAXMEMORY_MB}mb", "--maxmemory-policy", "allkeys-lru"]
 
 
