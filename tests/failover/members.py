@@ -10,6 +10,8 @@ from tests.harness.marks import sanitized
 from tests.harness.server import Server
 from tests.harness.waiting import until
 
+from .standalone import PATIENT_HANDOVER
+
 DATABASES = 0, 9
 
 
@@ -127,7 +129,7 @@ def test_from_redis_and_back(group: Group) -> None:
 @sanitized
 def test_members_return_empty(group: Group) -> None:
     """each member in turn returns with an empty directory, and the group keeps its keys"""
-    group.form(timeout_ms=PATIENT_MS)
+    group.form(flags=PATIENT_HANDOVER, timeout_ms=PATIENT_MS)
     fill(group.master(), "kept")
     for member in group.members:
         member.terminate()
@@ -138,18 +140,18 @@ def test_members_return_empty(group: Group) -> None:
 
 def test_add_and_remove_members(group: Group) -> None:
     """failover-peers adds a member and removes another, also the master"""
-    group.form(timeout_ms=PATIENT_MS)
+    group.form(flags=PATIENT_HANDOVER, timeout_ms=PATIENT_MS)
     fill(group.master(), "kept")
     for choose in (lambda: group.replicas()[0]), group.master:
         leaver = choose()
         group.add_member()
         await_value_everywhere(group, "kept")
+        if leaver.is_master():  # It hands over when all lists lack it.
+            leaver.configure("failover-peers", " ".join(other.entry for other in group.members if other is not leaver))
         group.remove_member(leaver)
-        if leaver.is_master():  # It hands over when its own list lacks it.
-            leaver.configure("failover-peers", " ".join(member.entry for member in group.members))
         await_value_everywhere(group, "kept")
         leaver.await_state("removed")
-        until("the removed member refuses reads", lambda: "MASTERDOWN" in str(values_at(leaver)))  # noqa: B023
+        await_value(leaver, "MASTERDOWN This server was removed from its group")
         leaver.kill()
     group.order("SET", "key", "newer")
 
@@ -182,11 +184,13 @@ def test_takeover(group: Group) -> None:
     for member in lost:
         member.kill()
     await_reason(survivor, "FAILOVER TAKEOVER")
+    survivor.await_state("no-majority")
 
     def takes_over() -> bool:
-        with contextlib.suppress(ConnectionError):
-            survivor.ask("FAILOVER", "TAKEOVER")
-        return survivor.is_master()
+        with contextlib.suppress(ConnectionError):  # The member closes its clients when it loses the majority.
+            survivor.order("FAILOVER", "TAKEOVER")
+            return True
+        return "FAILOVER TAKEOVER ends this group" in survivor.log()
 
     until("the survivor has founded a group", takes_over)
     assert group.ask("GET", "key") == b"kept"

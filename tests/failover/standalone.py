@@ -16,11 +16,12 @@ LIBRARY = "#!lua name=lib\nredis.register_function('get', function(keys) return 
 DATA_COMMANDS = [["GET", "key"], ["SET", "key", "lost"], ["KEYS", "*"], ["SCAN", 0], ["DBSIZE"], ["RANDOMKEY"],
                  ["FLUSHALL"], ["SWAPDB", 0, 1], ["EVAL", "return redis.call('DBSIZE')", 0], ["FT._LIST"],
                  ["FUNCTION", "FLUSH"], ["BLPOP", "list", 0], ["WATCH", "key"]]
+PATIENT_HANDOVER = ["--cluster-manual-failover-timeout", 60_000]  # A busy machine must not end a handover.
 PEERS = "127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003"  # for configurations that are only checked
 
 
 def hand_over(group: Group, successor: Member) -> None:
-    group.master().order("FAILOVER", "TO", successor.host, successor.port)
+    successor.order("FAILOVER", "TO", successor.host, successor.port)
     until(f"{successor.name} is the master", lambda: group.whole_master() is successor)
 
 
@@ -72,7 +73,7 @@ def test_standalone_commands(group: Group) -> None:
 
 def test_features_across_failover(group: Group) -> None:
     """databases, maps, functions and search indexes work at the successor, and at the old master"""
-    group.form(flags=["--map", "session:* ttl 1h"], timeout_ms=PATIENT_MS)
+    group.form(flags=["--map", "session:* ttl 1h", *PATIENT_HANDOVER], timeout_ms=PATIENT_MS)
     old, successor = group.master(), group.replicas()[0]
     with old.connect() as client:
         client.expect("FUNCTION LOAD", "lib", LIBRARY)
@@ -169,7 +170,7 @@ def test_no_data_without_lease(group: Group) -> None:
 
 def test_role_commands(group: Group) -> None:
     """a formed group refuses REPLICAOF and what could lose writes, and its master hands over when it stops"""
-    group.form(timeout_ms=PATIENT_MS)
+    group.form(flags=PATIENT_HANDOVER, timeout_ms=PATIENT_MS)
     master, replica = group.master(), group.replicas()[0]
     for member in master, replica:
         with member.connect() as client:
