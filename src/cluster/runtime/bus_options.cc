@@ -5,6 +5,7 @@
 #include "acl/user.h"
 #include "base/numbers.h"
 #include "base/random.h"
+#include "config/failover_options.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
 #include "rdb/crc64.h"
@@ -39,8 +40,7 @@ FailoverSettings failover_settings_of(const Options& options) {
 // Replication sends no AUTH without a password, so it is the default user then.
 LoginRules login_rules_of(const Options& options) {
   if (options.cluster_enabled) return {};
-  const std::string& password =
-      options.masterauth.empty() ? options.requirepass : options.masterauth;
+  const Bytes password = master_password(options);
   const bool is_default = password.empty() || options.masteruser.empty();
   Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // it was checked
   return {.is_required = true,
