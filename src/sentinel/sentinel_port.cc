@@ -43,7 +43,7 @@ constexpr Bytes kProtected =
 class SentinelPort::Inbox {
  public:
   struct Mail {
-    std::optional<Settings> settings;
+    std::optional<Settings> settings;  // take() leaves these to take_settings().
     std::optional<Cluster::Answer> handover;
     bool stops = false;
   };
@@ -56,7 +56,11 @@ class SentinelPort::Inbox {
   }
   Mail take() {
     const MutexLock lock(mutex_);
-    return std::exchange(mail_, {});
+    return {.handover = std::exchange(mail_.handover, {}), .stops = mail_.stops};
+  }
+  std::optional<Settings> take_settings() {
+    const MutexLock lock(mutex_);
+    return std::exchange(mail_.settings, {});
   }
   void set_loop(Loop* loop) {
     const MutexLock lock(mutex_);
@@ -106,7 +110,7 @@ class SentinelPort::Service final : private Loop::Hooks,
   void on_input(uint64_t id) override { ready_.insert(id); }
   void on_closed(uint64_t id) override { connections_.erase(id); }
 
-  void follow_settings(Settings settings);
+  void follow_settings();
   void listen_again();
   void close_listeners();
   bool make_room();
@@ -120,6 +124,7 @@ class SentinelPort::Service final : private Loop::Hooks,
   FailoverGroup::View view_;
   EventSource events_;
 
+  std::vector<std::string> bind_;  // the value that listeners_ follow
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<std::unique_ptr<Listener>> retired_;  // They are closed, and go in the next turn.
   std::string listen_error_;                        // the last one that the log has
@@ -137,6 +142,7 @@ class SentinelPort::Service final : private Loop::Hooks,
 
 // After an error nothing listens.
 Status SentinelPort::Service::listen() {
+  bind_ = settings_.bind;
   std::vector<std::unique_ptr<Listener>> opened;
   Listener::Owner& owner = *this;
   for (const std::string& address : settings_.bind) {
@@ -150,6 +156,7 @@ Status SentinelPort::Service::listen() {
 }
 
 void SentinelPort::Service::listen_again() {
+  close_listeners();
   const Status opened = listen();
   const std::string error = opened.ok() ? "" : opened.error();
   if (std::exchange(listen_error_, error) != error && !opened.ok())
@@ -167,12 +174,8 @@ void SentinelPort::Service::close_listeners() {
   listeners_.clear();
 }
 
-void SentinelPort::Service::follow_settings(Settings settings) {
-  const bool moves = settings.bind != settings_.bind;
-  settings_ = std::move(settings);
-  if (!moves) return;
-  close_listeners();
-  listen_again();
+void SentinelPort::Service::follow_settings() {
+  if (std::optional<Settings> newer = inbox_->take_settings()) settings_ = std::move(*newer);
 }
 
 // At the limit, the oldest client that has not logged in or has asked nothing is closed. So clients
@@ -195,6 +198,7 @@ bool SentinelPort::Service::make_room() {
 
 // With TLS a refusal can be read only after a handshake. One client too many does not get that.
 void SentinelPort::Service::on_accept(int fd, bool) {
+  follow_settings();  // A client that connects after CONFIG SET needs the new password.
   std::shared_ptr<const TlsContext> context;
   if (settings_.has_tls) {
     const TlsContexts contexts = server_.tls.get();
@@ -241,8 +245,9 @@ void SentinelPort::Service::on_timer() {
 
 void SentinelPort::Service::after_poll() {
   retired_.clear();
-  Inbox::Mail mail = inbox_->take();
-  if (mail.settings) follow_settings(std::move(*mail.settings));
+  follow_settings();
+  if (settings_.bind != bind_) listen_again();
+  const Inbox::Mail mail = inbox_->take();
   if (mail.handover) end_handover(*mail.handover);
   follow_view();
   for (const uint64_t id : std::exchange(ready_, {})) {
