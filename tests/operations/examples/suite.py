@@ -38,8 +38,8 @@ def readme(fixture: Fixture) -> None:
 @needs(POSTGRES)
 def tutorial(fixture: Fixture) -> None:
     """each command prints what the tutorial shows, and no job or file is left"""
-    first = fixture.free_port(8)
-    page = re.sub(r"\b740([0-7])\b", lambda port: str(first + int(port[1])), manual.read("docs/start/tutorial.md"))
+    first = fixture.free_port(20)
+    page = re.sub(r"\b74([01]\d)\b", lambda port: str(first + int(port[1])), manual.read("docs/start/tutorial.md"))
     for_root = manual.blocks(page.partition("Only if you are root")[2])[0]
     # The user nobody could not enter the directory of the fixture.
     with tempfile.TemporaryDirectory(prefix="cobnut-") as source, contextlib.closing(Terminal(source)) as terminal:
