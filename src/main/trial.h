@@ -1,6 +1,6 @@
-// What `--try-cluster` and `--try-failover` share. A trial starts its nodes on 127.0.0.1, waits until
-// they serve, and ends them at Ctrl-C. Each node is a process of its own, so that a user can kill
-// one and watch the others. This process serves nothing, and has only its main thread.
+// What `--try-cluster` and `--try-failover` share. A trial starts its nodes on 127.0.0.1, waits
+// until they serve, and ends them at Ctrl-C. Each node is a process of its own, so that a user can
+// kill one and watch the others. This process serves nothing, and has only its main thread.
 #pragma once
 
 #include <csignal>

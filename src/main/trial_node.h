@@ -1,5 +1,5 @@
-// One node of a trial (trial.h): a child process that runs this program on 127.0.0.1. The node stops
-// when its parent ends, however that happens. Main thread.
+// One node of a trial (trial.h): a child process that runs this program on 127.0.0.1. The node
+// stops when its parent ends, however that happens. Main thread.
 #pragma once
 
 #include <sys/types.h>

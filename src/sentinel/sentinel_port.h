@@ -1,5 +1,5 @@
-// sentinel-port: its listeners, its connections and its one thread. The thread takes no shard, so it
-// answers while the member loads its data or runs a script. README.md has the rules.
+// sentinel-port: its listeners, its connections and its one thread. The thread takes no shard, so
+// it answers while the member loads its data or runs a script. README.md has the rules.
 //
 // Without sentinel-port there is no thread. open(), start() and stop() belong to the main thread.
 #pragma once
