@@ -9,7 +9,7 @@ from typing import Any
 
 from tests.harness import HOST, WAIT_SECONDS, Client, Server, programs, resp, until
 from tests.harness.certificates import Authority
-from tests.harness.failover_group import MASTER_NAME, PATIENT_MS, Group, Member, fields_of
+from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member, fields_of
 from tests.harness.marks import needs, sanitized
 from tests.harness.needs import program, python_with
 from tests.harness.sentinel import write_file
@@ -112,8 +112,9 @@ def test_sentinel_events(group: Group) -> None:
     subscriber.call("PSUBSCRIBE", "*")
     assert named_port(client) == dead.port
     dead.kill()
+    dead.set_flag("cluster-node-timeout", BRISK_MS)
     for survivor in (member, other):
-        survivor.order("CONFIG", "SET", "cluster-node-timeout", 1000)
+        survivor.configure("cluster-node-timeout", BRISK_MS)
     await_event(subscriber, rf"\+switch-master {MASTER_NAME} {HOST} {dead.port} {HOST} ({member.port}|{other.port})")
     about_dead = rf"slave {dead.address} {HOST} {dead.port} @ {MASTER_NAME} {HOST} \d+"
     await_event(subscriber, rf"\+slave {about_dead}")
@@ -124,6 +125,7 @@ def test_sentinel_events(group: Group) -> None:
     assert not named_port(client) and client.call("SENTINEL", "MASTERS") == []
     client.expect(f"SENTINEL CKQUORUM {MASTER_NAME}", "NOQUORUM * usable Sentinels. *")
     dead.start()
+    other.start()
     await_event(subscriber, rf"-sdown sentinel \w{{40}} {HOST} {dead.sentinel_port} @ .*")
     until("it names a master again", lambda: named_port(client) in [each.port for each in members])
 
