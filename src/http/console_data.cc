@@ -28,13 +28,21 @@ Json slow_commands_json(const Server& server) {
   return Json::array(server.command_logs.slow.latest(kSlowCommandsShown), convert);
 }
 
+// A member of a failover group is a master only while the group says so.
+Bytes role_in_header(const ServerStats& stats) {
+  if (!stats.failover) return stats.replica ? "replica" : "master";
+  const auto myself = std::ranges::find_if(stats.failover->peers, &PeerStats::is_myself);
+  const bool has_role = myself != stats.failover->peers.end() && myself->role != PeerRole::kNone;
+  return has_role ? myself->role_name() : "peer";
+}
+
 Json server_json(const ServerStats& stats, const Options& options) {
   uint64_t keys = 0;
   for (const ServerStats::Database& database : stats.databases) keys += database.keys;
   return Json::object({{"run", stats.run_id},
                        {"version", kCobnutVersion},
                        {"port", stats.tcp_port},
-                       {"role", stats.replica ? "replica" : "master"},
+                       {"role", role_in_header(stats)},
                        {"threads", stats.loops},
                        {"uptime", stats.uptime_s},
                        {"keys", keys},
@@ -85,9 +93,10 @@ Json tier_json(const TierStats& tier) {
 
 Json verdict_json(const Diagnosis& diagnosis) {
   constexpr const char* kLevels[] = {"good", "warning", "bad"};
+  constexpr size_t kSentenceBytesMax = 2048;  // It may name the peers of a failover group.
   return Json::object({{"level", kLevels[static_cast<size_t>(diagnosis.level)]},
-                       {"finding", diagnosis.finding},
-                       {"advice", diagnosis.advice}});
+                       {"finding", Json::long_text(diagnosis.finding, kSentenceBytesMax)},
+                       {"advice", Json::long_text(diagnosis.advice, kSentenceBytesMax)}});
 }
 
 Json kinds_json(const Sample::Calls& kinds, std::span<const std::string_view> names) {

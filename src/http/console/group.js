@@ -34,7 +34,7 @@ export function showGroup(summary, members, group) {
     ["members", `${group.members}, of which ${group.majority} are a majority`],
     ["this server is ready", badIf(!group.isReady, group.isReady ? "yes" : "no")],
     ["epoch", format.count(group.epoch)],
-  ]), ...group.waitsFor ? [note(group.waitsFor)] : []);
+  ]), ...group.waitsFor ? [note(`${group.waitsFor}.`)] : []);
   const made = table(COLUMNS, group.peers);
   made.querySelectorAll("tbody tr").forEach((row, i) => {
     row.classList.toggle("lost", !group.peers[i].isReachable);

@@ -61,9 +61,9 @@ TEST_CASE("diagnosis: the states of a failover group") {
   peer.is_reachable = false;
   CHECK(diagnosed().finding == "b:1 does not answer.");
   group.state = "no-majority";
-  group.waits_for = "It waits for b:1.";
+  group.waits_for = "It waits for b:1";
   CHECK(diagnosed().finding == "This member reaches no majority of its group.");
-  CHECK(diagnosed().advice == group.waits_for);
+  CHECK(diagnosed().advice == "It waits for b:1.");
 }
 
 TEST_CASE("diagnosis: the states of the tier") {

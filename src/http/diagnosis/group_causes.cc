@@ -35,7 +35,7 @@ MaybeCause cause_in_group(const Symptoms& now) {
   if (!now.stats.failover) return std::nullopt;
   const FailoverStats& group = *now.stats.failover;
   const auto cause = [&group](const char* finding, const char* advice) {
-    return Cause{finding, group.waits_for.empty() ? advice : group.waits_for};
+    return Cause{finding, group.waits_for.empty() ? advice : group.waits_for + "."};
   };
   if (is_in_state(group, State::kForming)) {
     return cause("The failover group has not formed yet.",

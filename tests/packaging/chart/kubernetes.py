@@ -9,7 +9,7 @@ import re
 import ssl
 import subprocess
 
-from tests.harness import Client, Fixture, waiting
+from tests.harness import Client, Fixture, resp, waiting
 from tests.harness.ports import BUS_PORT_ABOVE
 
 from .manifests import NAMESPACE, Manifest, of_kind, parse, selects
@@ -184,6 +184,8 @@ class Kubernetes(Fixture):
         client = Client(pods[0].ports[port], pods[0].address, tls=self.tls, server_name=f"{pods[0].name}.{DOMAIN}")
         try:
             reply = client.call("AUTH", PASSWORD)
+            if resp.is_error(reply, "MASTERDOWN"):  # master-port has waited in vain, and closes the connection
+                raise ConnectionError(reply)
             assert reply == b"OK", f"AUTH at {host}: {reply!r}"
         except BaseException:
             client.close()
