@@ -6,6 +6,7 @@ import random
 import time
 from collections.abc import Iterator, Sequence
 
+from tests.harness import resp
 from tests.harness.backups import network
 from tests.harness.backups.faults import PORTS
 from tests.harness.failover_group import MASTER_NAME, Member
@@ -115,4 +116,5 @@ class Faults:
         except ConnectionError as error:
             reply = error
         self.group.note(f"{command} at {asked.name}: {reply!r}")
+        assert not resp.is_error(reply, "NOPERM", "NOAUTH", "ERR unknown", "ERR syntax"), reply
         return reply == b"OK"

@@ -4,9 +4,10 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterable, Sequence
 
-from tests.harness import until
+from tests.harness import Client, until
 from tests.harness.backups import history
 from tests.harness.backups.network import BUS, DATA, Way
+from tests.harness.client import TIMEOUT_SECONDS
 from tests.harness.failover_group import Group, Member
 from tests.harness.namespaces import Hub
 
@@ -28,6 +29,9 @@ class Host(Member):
     def ports(self, kind: str) -> Sequence[int]:
         return {BUS: [self.bus_port], DATA: [self.port, self.master_port]}[kind]
 
+    def connect_sentinel(self, timeout: float = TIMEOUT_SECONDS) -> Client:
+        return self.open(self.sentinel_port, timeout)
+
     def await_listening(self) -> None:
         self.connect().close()
 
@@ -41,6 +45,7 @@ class Hosts(Group):
         super().__init__(binary, folder)
         self.hub = self.endings.enter_context(contextlib.closing(Hub()))
         self.password, self.timeout_ms = "secret", timeout_ms
+        self.flags += ["--sentinel-requirepass", self.password]
         self.events: list[str] = []
 
     def free_port(self, count: int = 1) -> int:
