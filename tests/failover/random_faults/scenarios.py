@@ -52,8 +52,8 @@ def check_finds_lost_write(group: Hosts) -> None:
         for member in members:
             if member is not stale:
                 member.empty()
-    stale.await_state("no-majority")
-    stale.order("FAILOVER", "TAKEOVER")
+        stale.await_state("no-majority")
+        stale.order("FAILOVER", "TAKEOVER")  # before the dead master's last packets can arrive
     for member in members:
         if member is not stale:
             member.start()
