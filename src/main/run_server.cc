@@ -31,7 +31,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/random.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "cluster/key_migration/key_migrator.h"
@@ -44,7 +43,6 @@
 #include "config/log_options.h"
 #include "config/option_checks.h"
 #include "config/seeds.h"
-#include "config/shard_count.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/tier/tier_collector.h"
 #include "http/http_port.h"
@@ -56,34 +54,28 @@
 #include "main/map_digest_check.h"
 #include "main/memory_limit_check.h"
 #include "main/memory_trimmer.h"
+#include "main/prepare_shards.h"
 #include "main/shutdown.h"
 #include "main/signals.h"
 #include "main/start_files.h"
 #include "main/stop_command.h"
-#include "memory/large.h"
 #include "memory/size_classes.h"
 #include "net/acceptor.h"
 #include "net/loop_thread.h"
 #include "net/master_port/master_port.h"
 #include "net/tls_reloader.h"
 #include "persist/aof/aof_manager.h"
-#include "persist/aof/replay/log_start.h"
 #include "persist/change_feed.h"
-#include "persist/outbox_data.h"
 #include "persist/snapshot/dump_saver.h"
 #include "replication/replicator.h"
 #include "script/function_store.h"
-#include "script/library_data.h"
 #include "script/script_running.h"
 #include "script/script_store.h"
-#include "search_service/install.h"
 #include "sentinel/sentinel_port.h"
 #include "server_state/client_dismissal.h"
 #include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
-#include "store/map_store.h"
-#include "tier/tier.h"
 
 namespace cobnut {
 namespace {
@@ -183,72 +175,6 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
   const Bytes port = after.port != before.port ? "port" : "tls-port";
   return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
                     : config_set_failed("bind", "Failed to bind to specified addresses.");
-}
-
-// Before the first key is hashed. A log keeps its seed over restarts.
-void take_seed_of_log(const Options& options) {
-  const std::optional<uint64_t> seed = aof::seed_of_log(options.dir + "/log");
-  if (seed) set_hash_seed(*seed);
-}
-
-// The group records are there from the beginning. The other kinds live in higher layers.
-void add_side_data(Server& server) {
-  server.side_data.add(std::make_unique<OutboxData>(server));
-  server.side_data.add(std::make_unique<LibraryData>());
-  server.saving.libraries = library_codes;
-}
-
-Status open_tier(Server& server, const Options& options) {
-  if (options.tier_dir.empty()) return Ok{};
-  if (const auto warning = tier::file_system_warning(options.tier_dir))
-    log::warning("config", "%s", warning->c_str());
-  const tier::Geometry geometry{options.tier_segment_size,
-                                options.tier_size / options.tier_segment_size};
-  auto file = tier::open_direct_file(options.tier_dir, geometry.file_bytes());
-  auto opened = file.ok() ? tier::Tier::open(std::move(*file), geometry) : Error{file.error()};
-  if (!opened.ok()) return Error{"tier-dir " + options.tier_dir + ": " + opened.error()};
-  if (options.tier_debug != "no") {
-    (*opened)->settings.forced.store(options.tier_debug == "always" ? tier::Forced::kAlways
-                                                                    : tier::Forced::kInPlace);
-  }
-  server.use_tier(std::move(*opened));
-  return Ok{};
-}
-
-Status build_shards(Server& server, const Options& options, size_t count) {
-  server.run_id = random_hex(40);
-  server.started_ms = monotonic_clock_ms();
-  if (options.appendonly) take_seed_of_log(options);
-  const ShardSetup setup{
-      .databases = static_cast<int>(options.databases),
-      .pages = server.pages,
-      .large = large_allocator(options.allocator == Allocator::kPooled ? AllocatorKind::kPooled
-                                                                       : AllocatorKind::kStandard),
-      .budget = server.budget,
-      .now_ms = wall_clock_ms()};
-  static_assert(kShardsMax <= ShardMap::kCountMax);
-  server.pages.set_shards(count);
-  server.shards.build(count, setup);
-  for (Shard* shard : server.shards)
-    shard->keyspace.require_permit_while([&server] { return server.lifecycle.has_data(); });
-  if (Status opened = open_tier(server, options); !opened.ok()) return opened;
-  for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
-  add_side_data(server);
-  search_service::install(server);
-  const auto tenure = std::make_shared<store::Tenure>(server, options);
-  server.stores.open = [&server, tenure](const MapDefinition& map) {
-    return store::open_store(server, *tenure, map);
-  };
-  server.stores.before_new_replica = [tenure] { tenure->expect_replica(); };
-  server.stores.save_tenure = [tenure] { tenure->follow(); };
-  if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
-  server.maps.follow(options);
-  server.follow_maxmemory();
-  server.follow_import_mode();
-  for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
-  server.notifications.follow_options();
-  server.tracking.prepare();
-  return Ok{};
 }
 
 // A log collector then reads the output, often with stderr mixed in. It expects no plain text.
@@ -543,10 +469,6 @@ void announce_ready(const Options& options, Server& server, Daemon& daemon) {
 }
 
 }  // namespace
-
-Status prepare_shards(Server& server, const Options& options, size_t threads) {
-  return build_shards(server, options, shard_count(options, threads));
-}
 
 int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users,
                const std::function<void(Server&)>& extend) {

@@ -12,9 +12,6 @@ namespace cobnut {
 
 struct Server;
 
-// Builds the shards and maps that the options ask for, before there are loops.
-Status prepare_shards(Server& server, const Options& options, size_t threads);
-
 // Returns the process's exit status; errors go to stderr. `commands`: what clients may call.
 // `extend` gets the server before any loop runs, so a test can add a kind of side data.
 int run_server(const CommandLine& line, const CommandTable& commands, acl::UserList users,

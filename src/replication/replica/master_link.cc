@@ -291,6 +291,9 @@ void MasterLink::answered(const std::string& line) {
   const auto is = [&](Bytes begin) { return Bytes(line).starts_with(begin); };
   switch (stage_) {
     case Stage::kPing:
+      // The old master of a forming group may have no password, and would refuse `requirepass`.
+      if (is("+") && options_.masterauth.empty() && options_.masteruser.empty())
+        return ask(Stage::kPort);
       if (is("+") || is("-NOAUTH") || is("-NOPERM") || is("-ERR operation not permitted"))
         return ask(Stage::kAuth);
       return fail("it answered PING with " + line);
