@@ -111,5 +111,17 @@ TEST_CASE("wait reasons: each holds in every way to run a command, and then lets
   }
 }
 
+TEST_CASE("wait reasons: commands on data wait for the lease, also if they name no key") {
+  for (const char* request : {"KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "EVAL_RO return 0"}) {
+    CAPTURE(std::string(request));
+    TestClients fixture(false);
+    set_reason(fixture, PauseReason::kLeaseLapsed, true);
+    CHECK_EQ(fixture.send(1, "PING"), "1: +PONG");
+    CHECK_EQ(fixture.send(2, request), "");
+    set_reason(fixture, PauseReason::kLeaseLapsed, false);
+    CHECK_NE(fixture.settle(), "");
+  }
+}
+
 }  // namespace
 }  // namespace cobnut::testing
