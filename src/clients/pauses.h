@@ -31,7 +31,9 @@ enum class PauseReason : uint8_t {
   // -- most requests are refused
   kSlowScript,     // slow_scripts.h sets it
   kReplacingKeys,  // a replica loads the keys of its master
-  kStaleData,      // a replica has lost its master, and replica-serve-stale-data is no
+  // A replica has lost its master, and replica-serve-stale-data is no. Or a member of a failover
+  // group is down, or only votes.
+  kStaleData,
 };
 constexpr size_t kPostponingReasons = static_cast<size_t>(PauseReason::kSlowScript);
 constexpr size_t kPauseReasons = static_cast<size_t>(PauseReason::kStaleData) + 1;

@@ -24,12 +24,13 @@ struct SlotChange {
   // are sent to the new owner instead (I25).
   bool drops_keys = false;
 };
-// Clients that wait for keys of a slot that has left get MOVED, and its shard channels lose their
+// In a failover group only the states change, and a lost lease is counted. In a cluster,
+// clients that wait for keys of a slot that has left get MOVED, and its shard channels lose their
 // subscribers. REQUIRES: all shards are held, `effects` records their changes (nullptr: nobody
 // listens), and Cluster::view() names the new owners already.
 void change_slots(Server& server, std::span<const SlotChange> changes, Effects* effects);
 
-// From `until_ms` on (monotonic; INT64_MAX: never), commands with keys and their replies wait,
+// From `until_ms` on (monotonic; INT64_MAX: never), commands on data and their replies wait,
 // unless the cluster is down. Any thread. REQUIRES: change_slots() was called for the slots that
 // were lost.
 void set_serving(Server& server, bool is_down, int64_t until_ms);

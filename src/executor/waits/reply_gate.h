@@ -49,8 +49,8 @@ class ReplyGate {
   // Adds the replies that have waited for long to `counts` (metrics/wait_kind.h).
   void count_long_waits(WaitCounts& counts);
 
-  // -- Checks of the master's lease, in cluster mode
-  // Reads the lease at the start of a turn. If it has expired, commands with keys wait from now on.
+  // -- Checks of the master's lease, in a cluster or a failover group
+  // Reads the lease at the start of a turn. If it has expired, commands on data wait from now on.
   void begin_turn(int64_t now_ms);
   // Makes the replies of these sessions wait for a new lease, if the lease has expired since
   // begin_turn().
