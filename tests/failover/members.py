@@ -23,7 +23,7 @@ def fill(server: Server, value: str) -> None:
 
 def values_at(server: Server) -> list[str]:
     with contextlib.suppress(ConnectionError), server.connect() as client:
-        replies = client.call_all([words for db in DATABASES for words in (["SELECT", db], ["GET", "key"])])
+        replies = client.call_all([words for db in DATABASES for words in (["SELECT", str(db)], ["GET", "key"])])
         return [resp.as_text(reply) for reply in replies[1::2]]
     return []
 
@@ -142,8 +142,7 @@ def test_add_and_remove_members(group: Group) -> None:
     """failover-peers adds a member and removes another, also the master"""
     group.form(flags=PATIENT_HANDOVER, timeout_ms=PATIENT_MS)
     fill(group.master(), "kept")
-    for choose in (lambda: group.replicas()[0]), group.master:
-        leaver = choose()
+    for leaver in group.replicas()[0], group.master():
         group.add_member()
         await_value_everywhere(group, "kept")
         if leaver.is_master():  # It hands over when all lists lack it.

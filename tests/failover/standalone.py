@@ -13,9 +13,9 @@ from tests.harness.server import Server
 from tests.harness.waiting import WAIT_SECONDS, until
 
 LIBRARY = "#!lua name=lib\nredis.register_function('get', function(keys) return redis.call('GET', keys[1]) end)"
-DATA_COMMANDS = [["GET", "key"], ["SET", "key", "lost"], ["KEYS", "*"], ["SCAN", 0], ["DBSIZE"], ["RANDOMKEY"],
-                 ["FLUSHALL"], ["SWAPDB", 0, 1], ["EVAL", "return redis.call('DBSIZE')", 0], ["FT._LIST"],
-                 ["FUNCTION", "FLUSH"], ["BLPOP", "list", 0], ["WATCH", "key"]]
+DATA_COMMANDS = [line.split() for line in (
+    "GET key", "SET key lost", "KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "FLUSHALL", "SWAPDB 0 1", "FT._LIST",
+    "EVAL return(redis.call('DBSIZE')) 0", "FUNCTION FLUSH", "BLPOP list 0", "WATCH key")]
 PATIENT_HANDOVER = ["--cluster-manual-failover-timeout", 60_000]  # A busy machine must not end a handover.
 PEERS = "127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003"  # for configurations that are only checked
 
@@ -51,7 +51,7 @@ def test_standalone_commands(group: Group) -> None:
         client.expect("RPUSH list x y", "2")
         client.expect("SORT list BY weight_* GET weight_*", "[1 2]")
         client.expect("EVAL", "[1 2]", "#!lua flags=no-cluster\nreturn redis.call('MGET', 'a', 'b')", 0)
-        transaction = [["MULTI"], ["INCR", "a"], ["INCR", "b"], ["SELECT", 5], ["MGET", "a", "c"], ["EXEC"]]
+        transaction = [["MULTI"], ["INCR", "a"], ["INCR", "b"], ["SELECT", "5"], ["MGET", "a", "c"], ["EXEC"]]
         assert client.call_all(transaction)[-1] == [2, 3, b"OK", [b"1", b"3"]]
 
     with replica.connect() as client:
