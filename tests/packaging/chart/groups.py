@@ -161,6 +161,38 @@ def group_killed(kube: Kubernetes) -> str:
         return writer.check()
 
 
+def members_job_succeeds(kube: Kubernetes, members: int) -> bool:
+    """The Job before an upgrade, with one second to wait."""
+    text = manifests.render({"failover": {"enabled": True, "members": members}})
+    jobs = manifests.of_kind(kube.on_free_ports(text.replace('JOB_SECONDS, value: "240"', 'JOB_SECONDS, value: "1"')),
+                             "Job")
+    return kube.job_succeeds(next(job for job in jobs if job["metadata"]["name"] == "cobnut-members"))
+
+
+@long
+@needs(HELM)
+def group_lost(kube: Kubernetes) -> None:
+    """without volumes and most pods, a group is not scaled, and waits for TAKEOVER; without all pods it starts empty"""
+    release(kube, more=NO_VOLUMES)
+    master = clusters.pod_with_role(kube, "master")
+    assert kube.ask(master, "SET", "key", 1) == b"OK"
+    peers = kube.ask(master, "CONFIG", "GET", "failover-peers")
+    kube.delete_pods([number for number in kube.pods if number != master], grace=False)
+    until("the master is not ready", lambda: not kube.pods[master].is_ready())
+    assert members_job_succeeds(kube, 3) and not members_job_succeeds(kube, 5)
+    assert kube.ask(master, "CONFIG", "GET", "failover-peers") == peers
+    kube.create_missing_pods()
+    until("the group names the way out", lambda: "TAKEOVER" in clusters.info(kube, master)["failover_waits_for"])
+    with contextlib.suppress(ConnectionError):
+        assert kube.ask(master, "FAILOVER", "TAKEOVER") == b"OK"
+    await_whole(kube, 3)
+    assert [kube.ask(number, "GET", "key") for number in kube.pods] == [b"1"] * 3
+    kube.delete_pods(list(kube.pods), grace=False)
+    kube.create_missing_pods()
+    await_whole(kube, 3)
+    assert kube.ask(0, "DBSIZE") == 0
+
+
 @long
 @needs(HELM)
 def group_encrypted(kube: Kubernetes) -> str:

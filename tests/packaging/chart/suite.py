@@ -31,7 +31,7 @@ REAL: list[Scenario] = [releases.helm_new_cluster, releases.helm_old_cluster, re
                         groups.helm_group_without_volumes]
 SCENARIOS = named([
     *REAL, clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed, clusters.cluster_encrypted,
-    groups.group_scaled, groups.group_killed, groups.group_encrypted, rendering.failover_group,
+    groups.group_scaled, groups.group_killed, groups.group_lost, groups.group_encrypted, rendering.failover_group,
     rendering.schemas, one_server.loading, one_server.killed, one_server.empty_password, checks.like_a_start,
     checks.beside_a_server, one_server.upgraded, one_server.open_cache, one_server.users, one_server.encrypted,
     one_server.store, rendering.lint, rendering.refusals, rendering.tables, rendering.literals, rendering.maps,
