@@ -7,6 +7,18 @@ import suite
 import table
 from tests.harness.failover_group import PATIENT_MS, Group
 
+# A group rules these out. Each would leave a transaction open or an option changed, and fail the tests after it.
+SKIPPED = [
+    # They send REPLICAOF.
+    "MULTI / EXEC with REPLICAOF",
+    "exec with read commands and stale replica state change",
+    "allow-stale shebang flag",
+    "FUNCTION - allow stale",
+    # They expect a master without replicas.
+    "exec with write commands and state change",
+    "/^not enough good replicas",
+]
+
 
 class FailoverSuite(suite.Suite):
     is_forwarded = False
@@ -21,7 +33,7 @@ class FailoverSuite(suite.Suite):
                 try:
                     group.form(timeout_ms=PATIENT_MS)
                     port = group.replicas()[0].master_port if self.is_forwarded else group.master().port
-                    self.run(outcome, ["--host", "127.0.0.1", "--port", str(port)], progress)
+                    self.run(outcome, ["--host", "127.0.0.1", "--port", str(port), *suite.skipping(SKIPPED)], progress)
                     for member in group.members:
                         member.check_running()
                 except AssertionError as problem:

@@ -1,6 +1,7 @@
 """The same rounds with maps before PostgreSQL, a search index and the tier. PostgreSQL and cobnut-store fail too."""
 from __future__ import annotations
 
+import collections
 import contextlib
 from collections.abc import Sequence
 
@@ -57,6 +58,9 @@ class StoreRounds(Rounds):
         return [(0, ["HSET", f"{PREFIX}{number % SHELVES}", "number", number, "body", body_of(number)]),
                 (0, ["SET", f"{PARCEL}{number % SHELVES}", parcel_of(number)])]
 
+    def play(self) -> collections.Counter[str]:
+        return super().play() + self.load.counts
+
     def victims(self, master: Member, most: int) -> list[Member]:
         """Only the master talks to the store, so it is hit in every round."""
         victims = super().victims(master, most)
@@ -81,7 +85,7 @@ class StoreRounds(Rounds):
         self.load.check(self.holders)
         with contextlib.closing(Caller(self.group, SENTINEL, WAIT_SECONDS)) as caller:
             until("the shelves can be read", lambda: self.were_shelves_checked(caller))
-        self.counts["rounds with reads from the tier's disk"] += self.group.master().info("tier")["tier_reads"] != "0"
+        self.counts["checks with reads from the tier's disk"] += self.group.master().info("tier")["tier_reads"] != "0"
 
     def were_shelves_checked(self, caller: Caller) -> bool:
         """The ledger tells which document each shelf has. A shelf that changes meanwhile is left out."""
