@@ -80,8 +80,12 @@ std::vector<FailoverProblem> failover_problems(const Options& options) {
 }
 
 std::vector<FailoverProblem> failover_problems(const Options& before, const Options& after) {
-  if (before.has_failover_group() == after.has_failover_group()) return failover_problems(after);
-  return {{"failover-peers", "a server begins or ends being a member only at a restart"}};
+  if (before.has_failover_group() != after.has_failover_group())
+    return {{"failover-peers", "a server begins or ends being a member only at a restart"}};
+  std::vector<FailoverProblem> problems = failover_problems(after);
+  // Replication keeps `replicaof` up to date, also at a member that follows no address.
+  std::erase_if(problems, [](const FailoverProblem& each) { return each.option == "replicaof"; });
+  return problems;
 }
 
 }  // namespace cobnut

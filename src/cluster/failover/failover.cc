@@ -54,8 +54,10 @@ std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) 
   if (const auto* opened = std::get_if<input::Connected>(&input))
     peer_link_connected(bus, opened->link);
   if (const auto* closed = std::get_if<input::Closed>(&input)) peer_link_closed(bus, closed->link);
-  if (const auto* start = std::get_if<input::Start>(&input))
+  if (const auto* start = std::get_if<input::Start>(&input)) {
+    bus.failover.is_restored = start->is_snapshot;
     bus.actions->refusal = reason_to_refuse_data(bus, start->is_snapshot);
+  }
   return std::nullopt;
 }
 
@@ -75,6 +77,7 @@ std::optional<AdminRequest> Failover::receive(BusContext& bus, const input::Rece
   if (!message) return std::nullopt;
   switch (message->kind) {
     case PeerMessage::Kind::kQuestion:
+      if (!bus.can_save) break;  // The report might show what nodes.conf lacks.
       send_peer_message(bus, received.link, {PeerMessage::Kind::kReport, own_report(bus)});
       break;
     case PeerMessage::Kind::kReport:

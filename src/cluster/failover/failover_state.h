@@ -49,6 +49,7 @@ struct FailoverState {
   // -- Until the group has formed
   std::optional<NodeAddress> replicaof;  // from the option or the command
   bool obeys_replicaof = false;          // The peers were asked first.
+  bool is_restored = false;              // The data are from a backup of the AOF.
   bool wants_to_found = false;           // REPLICAOF NO ONE has come.
 
   bool is_formed() const { return membership.is_formed(); }

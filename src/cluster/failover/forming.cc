@@ -118,10 +118,14 @@ bool is_proposal_alive(const BusContext& bus) {
 
 }  // namespace
 
+// Data that nodes.conf trusts have a roster, unless an operator has replaced them.
 std::string reason_to_refuse_data(const BusContext& bus, bool is_snapshot) {
   if (bus.settings.failover.only_votes && bus.replication.has_keys)
     return "this server has keys, but failover-vote-only is yes. Set it to no, or empty `dir`";
-  if (is_snapshot && bus.failover.is_formed() && bus.settings.keeps(Safeguard::kRestoredStops)) {
+  const bool is_foreign = bus.replication.has_keys && bus.copy.trust != Trust::kNone &&
+                          bus.replication.copy.roster == nullptr;
+  if ((is_snapshot || is_foreign) && bus.failover.is_formed() &&
+      bus.settings.keeps(Safeguard::kRestoredStops)) {
     return "the data were restored, but the cluster-config-file names a failover group, which "
            "would replace them. To restore a group, stop all members, empty their directories "
            "including that file, and restore one member";
@@ -233,8 +237,8 @@ void Forming::approach(BusContext& bus, const Peer& member) {
     if (is_stage_on_disk(bus)) join_group(bus, member);
     return;
   }
-  const bool has_own_keys =
-      bus.replication.has_keys && !state.replicaof && !contains(state.membership.replaced, group);
+  const bool has_own_keys = bus.replication.has_keys && (!state.replicaof || state.is_restored) &&
+                            !contains(state.membership.replaced, group);
   if (has_own_keys && bus.settings.keeps(Safeguard::kRestoredStops)) {
     obstacle_ = "This server has keys of its own, but " + member.label() +
                 " is in a failover group, which would replace them. To join that group, empty "

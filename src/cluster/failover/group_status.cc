@@ -55,10 +55,10 @@ bool master_can_lose_one(const BusContext& bus) {
     return static_cast<size_t>(std::ranges::count_if(
         ids, [&](const NodeId& id) { return id == bus.myself().id || is_ready_peer(bus, id); }));
   };
-  return std::ranges::all_of(bus.copy.roster->lists, [&](const CopyList& list) {
-    return count_ready(list.witnesses) > list.witnesses.size() / 2 + 1 &&
-           count_ready(list.copies) > list.copies.size() - list.backups();
-  });
+  return bus.can_save && std::ranges::all_of(bus.copy.roster->lists, [&](const CopyList& list) {
+           return count_ready(list.witnesses) > list.witnesses.size() / 2 + 1 &&
+                  count_ready(list.copies) > list.copies.size() - list.backups();
+         });
 }
 
 // Returns the addresses of some nodes, and their ids where another server has taken the address.
@@ -143,9 +143,10 @@ GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
   if (status.state != GroupState::kOk) return status;
   status.master = bus.myself().head().id;
   const Peer& master = *peer_with(bus, status.master);
-  status.can_lose_one = bus.myself().is_master() ? master_can_lose_one(bus)
-                                                 : master.answers && master.report.can_lose_one &&
-                                                       status.readiness == NodeReadiness::kReady;
+  status.can_lose_one = bus.myself().is_master()
+                            ? master_can_lose_one(bus)
+                            : master.answers && master.report.can_lose_one &&
+                                  status.readiness == NodeReadiness::kReady && bus.can_save;
   return status;
 }
 

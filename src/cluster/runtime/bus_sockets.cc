@@ -104,13 +104,20 @@ bool BusSockets::may_warn() {
 void BusSockets::connect(const action::Connect& to) {
   const ConnectOptions place{to.ip, to.bus_port, rules_.source_address, kLookupConnectMs};
   if (is_address(to.ip)) return add_outgoing(to, begin_connecting(place));
+  if (const auto late = late_addresses_.extract(to.ip)) {
+    return add_outgoing(to, begin_connecting({late.mapped(), to.bus_port, rules_.source_address,
+                                              kLookupConnectMs}));
+  }
   if (lookups_.size() == kLookupsMax)
     return add_outgoing(to, Error{"too many DNS lookups are pending"});
   const auto done = [this, to](Result<int> fd) {
     Lookup& lookup = lookups_.at(to.link);
     lookup.has_ended = true;
     if (lookup.is_wanted) return add_outgoing(to, std::move(fd));
-    if (fd.ok()) ::close(*fd);
+    if (!fd.ok()) return;
+    const std::string ip = ip_of(peer_of(*fd, false).address);
+    if (!ip.empty() && late_addresses_.size() < kLookupsMax) late_addresses_.emplace(to.ip, ip);
+    ::close(*fd);
   };
   lookups_[to.link].connecting = Connecting::begin(place, mailbox_, done);
 }

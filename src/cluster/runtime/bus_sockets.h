@@ -93,6 +93,9 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   std::set<LinkId> silent_;
   std::map<LinkId, int64_t> login_deadlines_ms_;  // for the links that await their login
   std::map<LinkId, Lookup> lookups_;
+  // The results of lookups that ended after their link was given up, by name. Each serves one later
+  // link, so a node still connects while DNS is slower than the node timeout.
+  std::multimap<std::string, std::string> late_addresses_;
   // Messages that came during a transaction. Their links are paused, so it is one read of each at
   // most.
   std::deque<std::pair<LinkId, std::string>> postponed_;

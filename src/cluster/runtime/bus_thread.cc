@@ -63,7 +63,7 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
   }
   if (options.has_failover_group()) server.cluster.group = &bus->group_;
   enable_cluster(server, *bus);
-  if (saved) bus->local_.take_role(*saved, options.failover_vote_only);
+  bus->local_.take_role(saved ? &*saved : nullptr, options);
   return bus;
 }
 

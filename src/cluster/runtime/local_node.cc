@@ -28,7 +28,8 @@ bool has_any_key(const Server& server, size_t& hint) {
 
 // A failover group must not give up these data either, so they count as keys there.
 bool has_other_data(const Server& server) {
-  return server.stores.unsent_keys() > 0 || !server.saving.libraries().empty();
+  return server.stores.unsent_keys() > 0 || !server.saving.libraries().empty() ||
+         !server.search->stats().empty();
 }
 
 bool slot_has_keys(const Server& server, uint32_t slot) {
@@ -62,12 +63,18 @@ bool has_migration_record(const Server& server, uint32_t slot) {
 
 }  // namespace
 
-void LocalNode::take_role(const ClusterView& saved, bool only_votes) {
-  const NodeView* const master = saved.find(saved.myself().master_id);
+void LocalNode::take_role(const ClusterView* saved, const Options& options) {
+  Replication& replication = *server_.replication.replication;
+  const NodeView* const master =
+      saved != nullptr ? saved->find(saved->myself().master_id) : nullptr;
   const bool tls = server_.tls.get().replication != nullptr;
-  if (master != nullptr)
-    server_.replication.replication->follow_node(master->id, only_votes ? "" : master->ip,
-                                                 master->port_for(tls));
+  const bool has_slots = saved != nullptr && !saved->myself().slots.empty();
+  if (master != nullptr) {
+    replication.follow_node(master->id, options.failover_vote_only ? "" : master->ip,
+                            master->port_for(tls));
+  } else if (!options.replicaof.empty() && !has_slots) {
+    replication.follow_node("", "", 0);  // It gets the address when the bus has asked the peers.
+  }
 }
 
 // ---- all shards are held

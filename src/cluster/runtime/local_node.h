@@ -17,9 +17,9 @@ class LocalNode {
  public:
   explicit LocalNode(Server& server) : server_(server) {}
 
-  // A saved replica is one before it loads its data, so that it can go on with a partial sync.
+  // A replica is one before it loads its data, so that it can go on with a partial sync.
   // REQUIRES: no loop runs yet.
-  void take_role(const ClusterView& saved, bool only_votes);
+  void take_role(const ClusterView* saved, const Options& options);
 
   // -- REQUIRES: all shards are held
   Result<input::Start> scan_keys() const;
