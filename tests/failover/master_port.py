@@ -113,7 +113,7 @@ def check_slow_reader(master: Member, forwarder: Member) -> None:
 
         until("the replies wait at the master", is_held_up)
         assert other.call("GET", "large") == value
-        assert is_held_up(), "the forwarder has taken all replies"
+        until("the replies still wait at the master", is_held_up)
         assert all(slow.read() == value for _ in range(count))
 
 

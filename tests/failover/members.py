@@ -4,7 +4,7 @@ import os
 import shutil
 from collections.abc import Iterator
 
-from tests.harness import programs, resp
+from tests.harness import HOST, programs, resp
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.marks import sanitized
 from tests.harness.server import Server
@@ -145,8 +145,6 @@ def test_add_and_remove_members(group: Group) -> None:
     for leaver in group.replicas()[0], group.master():
         group.add_member()
         await_value_everywhere(group, "kept")
-        if leaver.is_master():  # It hands over when all lists lack it.
-            leaver.configure("failover-peers", " ".join(other.entry for other in group.members if other is not leaver))
         group.remove_member(leaver)
         await_value_everywhere(group, "kept")
         leaver.await_state("removed")
@@ -167,7 +165,8 @@ def test_vote_only_member(group: Group) -> None:
             return False
 
         until(f"the voter refuses {line}", is_refused)
-    group.master().kill()
+    voter.configure("failover-peers", " ".join(member.entry for member in reversed(group.members)))
+    group.kill_master()
     assert group.ask("GET", "key") == b"value"
     group.order("SET", "key", "newer")
     assert group.master() is not voter and not voter.info("keyspace")
@@ -187,8 +186,7 @@ def test_takeover(group: Group) -> None:
 
     def takes_over() -> bool:
         with contextlib.suppress(ConnectionError):  # The member closes its clients when it loses the majority.
-            survivor.order("FAILOVER", "TAKEOVER")
-            return True
+            survivor.ask("FAILOVER", "TAKEOVER")
         return "FAILOVER TAKEOVER ends this group" in survivor.log()
 
     until("the survivor has founded a group", takes_over)
@@ -197,8 +195,60 @@ def test_takeover(group: Group) -> None:
     for member in lost:
         member.start()
     group.await_whole()
-    survivor.kill()
+    group.kill_master()
     assert group.ask("GET", "key") == b"newer"
+
+
+def test_from_redis_without_password(group: Group) -> None:
+    """members with a password follow a master without one, and still form after restarts and that master's death"""
+    redis = group.add(Server(programs.redis_server(), ["--save", "", "--repl-diskless-sync-delay", 0,
+                                                       "--repl-ping-replica-period", 3600],
+                             name="redis", parent=group.folder))
+    fill(redis, "redis")
+    for member in group.prepare(flags=["--replicaof", HOST, redis.port],
+                                password="secret", timeout_ms=PATIENT_MS):
+        member.start()
+    for member in group.members:
+        await_value(member, "redis")
+        until("the AOF has the keys", lambda: member.info("persistence")["aof_rewrite_in_progress"] == "0")
+    redis.kill()
+    for member in group.members:
+        member.terminate()
+        member.start()
+        member.await_state("plain-replica")
+    group.members[0].order("REPLICAOF", "NO", "ONE")
+    await_value_everywhere(group, "redis")
+
+
+def test_founder_has_an_index(group: Group) -> None:
+    """a search index without documents makes its server the founder"""
+    founder = group.prepare(timeout_ms=PATIENT_MS)[1]
+    with as_single_server(founder):
+        founder.order("FT.CREATE", "books", "SCHEMA", "title", "TEXT")
+    for member in group.members:
+        member.start()
+    assert group.await_whole() is founder and group.ask("FT._LIST") == [b"books"]
+
+
+def test_snapshots_only(group: Group) -> None:
+    """a group without the AOF returns from its snapshots, and a member stops at the snapshot of another server"""
+    group.form(flags=["--appendonly", "no", "--save", "3600 1", *PATIENT_HANDOVER], timeout_ms=PATIENT_MS)
+    fill(group.master(), "kept")
+    await_value_everywhere(group, "kept")
+    for member in *group.replicas(), group.master():
+        member.terminate()
+    for member in group.members:
+        member.start()
+    await_value_everywhere(group, "kept")
+
+    restored = group.replicas()[0]
+    restored.terminate()
+    with group.running() as other:
+        fill(other, "foreign")
+        other.order("SAVE")
+        shutil.copy(os.path.join(other.folder, "dump.rdb"), restored.folder)
+    restored.start()
+    assert restored.await_exit() == 1 and "the data were restored" in restored.log()
 
 
 def test_restore(group: Group) -> None:

@@ -138,7 +138,7 @@ def restart_a_replica(group: Group) -> None:
 
 def check_failover(group: Group) -> None:
     group.order("SET", "key", "value")
-    group.master().kill()
+    group.kill_master()
     assert group.ask("GET", "key") == b"value"
     group.order("SET", "key", "newer")
 

@@ -1,5 +1,6 @@
 """Sentinel's protocol on sentinel-port."""
 import contextlib
+import operator
 import pathlib
 import re
 import shutil
@@ -61,9 +62,15 @@ def start_real_sentinels(group: Group, real: str) -> Server:
 
 
 def compare(ours: Client, theirs: Client, lines: str) -> None:
+    """It asks again after a difference, because a real Sentinel reconnects to a server that was slow."""
+    def shapes_of(line: str) -> list[Any]:
+        return [shape_of(client.call(*line.split())) for client in (ours, theirs)]
+
     for line in re.split(r"[;\n]", lines.replace(" NAME", f" {MASTER_NAME}")):
-        own, real = (shape_of(client.call(*line.split())) for client in (ours, theirs))
-        assert own == real, f"{line}:\n{own}, and a real Sentinel has\n{real}"
+        own, real = shapes_of(line)
+        if own != real:
+            until(f"{line} is like a real Sentinel's. It was\n{own}, against\n{real}",
+                  lambda: operator.eq(*shapes_of(line)))
 
 
 def test_sentinel_replies(group: Group) -> None:
@@ -132,7 +139,8 @@ def test_sentinel_events(group: Group) -> None:
 
 def test_sentinel_passwords(group: Group) -> None:
     """SENTINEL FAILOVER needs a password if the server has one, and redis-py follows the handover"""
-    members = group.form(password="secret", timeout_ms=PATIENT_MS)
+    members = group.form(flags=["--cluster-manual-failover-timeout", PATIENT_MS], password="secret",
+                         timeout_ms=PATIENT_MS)
     early = sentinel_of(group, members[0])
     assert named_port(early) == group.master().port
     early.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOPERM *FAILOVER to the member's own port*")

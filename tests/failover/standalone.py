@@ -21,7 +21,7 @@ PEERS = "127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003"  # for configurations tha
 
 
 def hand_over(group: Group, successor: Member) -> None:
-    successor.order("FAILOVER", "TO", successor.host, successor.port)
+    group.order_failover(successor, "TO", successor.host, successor.port)
     until(f"{successor.name} is the master", lambda: group.whole_master() is successor)
 
 
@@ -106,7 +106,7 @@ def test_store_across_failover(group: Group) -> None:
     group.form(flags=["--map", f"user:* store http store-address {store.address} write behind"])
     for number in range(10):
         group.order("SET", f"user:{number}", number)
-    group.master().kill()
+    group.kill_master()
     group.master()
     store.intercept = lambda _: None
     until("the store has all writes", lambda: sorted(store.values.values()) == [b"%d" % n for n in range(10)])

@@ -2,7 +2,7 @@
 
     def test_example(group: Group) -> None:
         group.form(3, password="secret")
-        group.master().kill()
+        group.kill_master()
         assert group.ask("SET", "key", "value") == b"OK"
 """
 from __future__ import annotations
@@ -280,6 +280,27 @@ class Group(Fixture):
     def await_whole(self) -> Member:
         """Returns the master. All members must run."""
         return self.await_master(self.whole_master, "all members are ready, and name one master")
+
+    # -- changes of the master
+
+    def kill_master(self) -> Member:
+        """Kills the master at a time when the group can lose it, and returns it. A slow replica can delay that."""
+        def dispensable() -> Member | None:
+            master = self.agreed_master()
+            return master if master and master.glance().get("failover_can_lose_one") == "1" else None
+
+        master = self.await_master(dispensable, "the group can lose its master")
+        master.kill()
+        return master
+
+    def order_failover(self, member: Member, *words: object) -> None:
+        """Sends FAILOVER. The member may not have heard yet that the successor is in sync."""
+        def is_accepted() -> bool:
+            reply = member.ask("FAILOVER", *words)
+            assert reply == b"OK" or "in sync" in resp.as_text(reply), reply
+            return bool(reply == b"OK")
+
+        until(f"{member.name} accepts FAILOVER", is_accepted)
 
     # -- clients
 

@@ -20,14 +20,16 @@ def main(password: str, sentinel_password: str, *ports: str) -> None:
     master.set("before", "1")
     old = sentinel.discover_master(NAME)
     assert len(sentinel.discover_slaves(NAME)) == 2
-    while True:  # The caller limits the time. A handover may be given up on a busy machine.
+    is_ordered = False
+    while True:  # The caller limits the time.
         with contextlib.suppress(RedisError):
-            if sentinel.discover_master(NAME) == old:
+            if not is_ordered:
                 sentinel.sentinels[0].execute_command("SENTINEL", "FAILOVER", NAME)
-            elif master.set("after", "2") and sentinel.slave_for(NAME).get("after"):
-                break
+                is_ordered = True
+            elif sentinel.discover_master(NAME) != old and master.set("after", "2"):
+                if sentinel.slave_for(NAME).mget("before", "after") == [b"1", b"2"]:
+                    return
         time.sleep(PAUSE_SECONDS)
-    assert master.mget("before", "after") == [b"1", b"2"]
 
 
 if __name__ == "__main__":
