@@ -8,7 +8,7 @@
 namespace cobnut {
 
 // A peer gets so long to take its last replies.
-constexpr int64_t kLingerMostMs = 5000;
+constexpr int64_t kLingerMostMs = 10'000;
 
 // An idle connection of a pool notices the end only at its next use. So the wait for it is also
 // over when its kernel has acknowledged all bytes, and the socket has been idle for a moment.

@@ -9,7 +9,7 @@
 #include "executor/home_loop.h"
 #include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
-#include "server_state/failover_group.h"
+#include "server_state/client_dismissal.h"
 
 namespace cobnut::replication {
 
@@ -102,7 +102,8 @@ bool Replicator::follow(const MasterLink::Master& master) {
     stats_.master_id = master.id;
   }
   change_role(true);
-  if (server_.cluster.group != nullptr) server_.cluster.group->dismissal.end_mastership(server_);
+  if (server_.cluster.group != nullptr && was_master && !master.id.empty())
+    dismiss_clients(server_);
   for (const auto& client : server_.clients.all()) {
     if (was_master) wake_client(*client, UnblockReason::kRoleChanged);
   }

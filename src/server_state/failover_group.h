@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "server_state/client_dismissal.h"
 #include "server_state/cluster_view.h"
 
 namespace cobnut {
@@ -85,8 +84,6 @@ class FailoverGroup {
   void watch(Watcher watcher) { watchers_.push_back(std::move(watcher)); }
 
   void publish(View view);  // REQUIRES: the bus thread
-
-  ClientDismissal dismissal;
 
  private:
   mutable Mutex mutex_;
