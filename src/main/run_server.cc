@@ -358,15 +358,16 @@ class ServerCron {
 };
 
 // Signals arrive in the main thread's wait and nowhere else. SHUTDOWN raises SIGTERM.
-Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Shutdown& shutdown) {
+Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Shutdown& shutdown,
+                                   master_port::MasterPort* master_port) {
   constexpr int64_t kTickNs = 100'000'000;
   for (;;) {
     int signal = 0;
     while ((signal = next_stop(signals, kTickNs)) == 0) cron.tick();
+    if (master_port != nullptr) master_port->expect_stop(true);
     const Shutdown::Outcome outcome = shutdown.attempt(signal);
-    if (outcome == Shutdown::Outcome::kGoesOn) continue;
-    flush_log().finish();
-    return outcome;
+    if (outcome != Shutdown::Outcome::kGoesOn) return flush_log().finish(), outcome;
+    if (master_port != nullptr) master_port->expect_stop(false);
   }
 }
 
@@ -608,7 +609,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
     if (!accepts_early) acceptor.begin_accepting();
     announce_ready(options, server, daemon);
     ServerCron cron(server, services.saver, services.keeper, services.tls);
-    outcome = serve_until_stop(signals, cron, shutdown);
+    outcome = serve_until_stop(signals, cron, shutdown, services.master_port.get());
   }
   daemon.stopping();
   if (outcome == Shutdown::Outcome::kEndsAmidScripts)

@@ -134,16 +134,11 @@ def test_stop_with_reader(group: Group) -> None:
     group.order("SET", "key", value)
     replica = group.replicas()[0]
     until("the replica has the key", lambda: replica.ask("EXISTS", "key") == 1)
-    with replica.connect(WAIT_SECONDS) as reader:
+    with replica.connect(WAIT_SECONDS) as reader, replica.connect(WAIT_SECONDS) as idle:
         reader.send_requests([["GET", "key"]] * 1000)
         assert reader.read() == value
         replica.process.terminate()
-
-        def has_stopped_listening() -> bool:
-            with socket.socket() as probe:
-                return probe.connect_ex((HOST, replica.master_port)) != 0
-
-        until("the replica stops", has_stopped_listening)
+        assert idle.is_closed()
         reader.send_requests([["GET", "key"]] * 100)
         rest = reader.file.read()
     reply = b"$%d\r\n%s\r\n" % (len(value), value)
@@ -186,3 +181,38 @@ def test_unplanned_closing(group: Group) -> None:
                 member.kill()
         assert clients[0].is_closed()
         survivor.await_state("no-majority")
+
+
+def test_former_role_closes(group: Group) -> None:
+    """a server that shows the role master closes its clients when it becomes a replica, also if it never served"""
+    members = group.prepare(timeout_ms=PATIENT_MS)
+    with contextlib.ExitStack() as stack:
+        clients = {}
+        for member in members[:2]:
+            member.start()
+            clients[member] = stack.enter_context(member.connect(WAIT_SECONDS))
+        members[2].start()
+        master = group.await_whole()
+        assert all(client.is_closed() for member, client in clients.items() if member is not master)
+
+
+def test_aborted_stop(group: Group) -> None:
+    """a replica's master-port refuses new clients during a stop, and takes them again if the stop is aborted"""
+    group.form(timeout_ms=PATIENT_MS)
+    replica = group.replicas()[0]
+
+    def listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex((HOST, replica.master_port)) == 0
+
+    with replica.connect(WAIT_SECONDS) as script, replica.connect(WAIT_SECONDS) as operator:
+        operator.ok("CONFIG SET busy-reply-threshold 10")
+        script.send_requests([["EVAL_RO", "while true do redis.call('GET', 'key') end", 0]])
+        until("the replica is busy", lambda: resp.is_error(operator.call("PING"), "BUSY"))
+        replica.process.terminate()
+        until("master-port refuses clients", lambda: not listens())
+        until("the stop is aborted", lambda: operator.call("SHUTDOWN", "ABORT") == b"OK")
+        until("master-port listens again", listens)
+        with replica.connect_master_port(WAIT_SECONDS) as client:
+            client.ok("SET key value")
+        operator.ok("SCRIPT KILL")

@@ -37,6 +37,10 @@ bool send_at_once(int fd, Bytes bytes) {
 
 bool accept_preface(int fd) { return send_at_once(fd, {&kPrefaceAccepted, 1}); }
 
+void warn_of(const Status& status) {
+  if (!status.ok()) log::warning("net", "master-port: %s", status.error().c_str());
+}
+
 }  // namespace
 
 // ---- other threads
@@ -78,6 +82,13 @@ Status MasterPort::follow_options(const Options& options) {
   return applied;
 }
 
+void MasterPort::expect_stop(bool expects) {
+  call_and_wait([&] {
+    expects_stop_ = expects;
+    follow_stop();
+  });
+}
+
 void MasterPort::begin_stop() {
   call_and_wait([this] { stop_now(); });
 }
@@ -95,20 +106,27 @@ void MasterPort::call_and_wait(const std::function<void()>& call) {
 // ---- listening
 
 Status MasterPort::apply(const Options& options) {
-  if (options.bind != bind_) {
-    if (Status listening = listen(options.bind, options); !listening.ok()) {
-      if (const Status again = listen(bind_, options); !again.ok())
-        log::warning("net", "master-port: %s", again.error().c_str());
+  port_ = options.master_port;
+  backlog_ = options.tcp_backlog;
+  if (options.bind != bind_ && !is_withdrawn_) {
+    if (Status listening = listen(options.bind); !listening.ok()) {
+      warn_of(listen(bind_));
       return listening;
     }
-    bind_ = options.bind;
   }
+  bind_ = options.bind;
   settings_ = settings_of(options);
   return Ok{};
 }
 
+void MasterPort::follow_stop() {
+  const bool withdraws = expects_stop_ && !view_->is_master();
+  if (is_stopping_ || std::exchange(is_withdrawn_, withdraws) == withdraws) return;
+  warn_of(listen(withdraws ? std::vector<std::string>() : bind_));
+}
+
 // The listeners that go make room first, because "*" and 127.0.0.1 exclude each other.
-Status MasterPort::listen(const std::vector<std::string>& addresses, const Options& options) {
+Status MasterPort::listen(const std::vector<std::string>& addresses) {
   for (const Bound& bound : std::exchange(bound_, {})) {
     if (std::ranges::find(addresses, bound.address) != addresses.end()) {
       bound_.push_back(bound);
@@ -121,7 +139,7 @@ Status MasterPort::listen(const std::vector<std::string>& addresses, const Optio
   }
   for (const std::string& address : addresses) {
     if (std::ranges::find(bound_, address, &Bound::address) != bound_.end()) continue;
-    Result<std::optional<int>> fd = listen_tcp(address, options.master_port, options.tcp_backlog);
+    Result<std::optional<int>> fd = listen_tcp(address, port_, backlog_);
     if (!fd.ok()) return Error{fd.error()};
     if (!*fd) continue;
     Listener& listener = listeners_.add(static_cast<Listener::Owner&>(*this), **fd, false);
@@ -202,6 +220,7 @@ void MasterPort::on_alarm() {
 // An election alone retires no route, because the same master may win it.
 void MasterPort::follow_view() {
   view_ = server_.cluster.group->view();
+  follow_stop();
   routes_.each([this](Route& route) { route.follow(*view_); });
   const PeerView* const master = view_->master_peer();
   if (route_ != nullptr &&

@@ -38,6 +38,9 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
 
   // Applies CONFIG SET, on any thread. After an error it listens as before.
   Status follow_options(const Options& options);
+  // While a stop is expected, the port listens only as long as this member is the master. So the
+  // clients that it dismisses reconnect to other members, and are not closed a second time.
+  void expect_stop(bool expects);
   // When it returns, the port is closed, and no further socket goes to the loops.
   void begin_stop();
 
@@ -63,7 +66,8 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
 
   void call_and_wait(const std::function<void()>& call);
   Status apply(const Options& options);
-  Status listen(const std::vector<std::string>& addresses, const Options& options);
+  Status listen(const std::vector<std::string>& addresses);
+  void follow_stop();
   void close_listener(Listener& listener);
   void stop_now();
   void follow_view();
@@ -93,6 +97,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
                             }};
   FailoverGroup::View view_ = std::make_shared<const GroupView>();
   std::vector<std::string> bind_;
+  int64_t port_ = 0, backlog_ = 0;
   std::vector<Bound> bound_;
   Owned<Listener> listeners_;
   Owned<Arrival> arrivals_;
@@ -103,6 +108,8 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
   size_t forwarded_pruned_ = 0;  // the size of forwarded_ after the departed were last removed
   int64_t ticked_ms_ = 0;
   int64_t accepts_from_ms_ = 0;  // not 0: the listeners are paused until then
+  bool expects_stop_ = false;
+  bool is_withdrawn_ = false;  // It does not listen, because a stop is expected.
   bool is_stopping_ = false;
   bool ends_ = false;
 };
