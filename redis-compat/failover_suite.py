@@ -12,11 +12,9 @@ SKIPPED = [
     # They send REPLICAOF.
     "MULTI / EXEC with REPLICAOF",
     "exec with read commands and stale replica state change",
-    "allow-stale shebang flag",
-    "FUNCTION - allow stale",
     # They expect a master without replicas.
     "exec with write commands and state change",
-    "/^not enough good replicas",
+    "not enough good replicas",
 ]
 
 
