@@ -25,6 +25,7 @@ class Program(NamedTuple):
     writer: list[str]
     worker: list[str] = []  # only a job queue has one
     has_retry_setting: bool = False
+    pause_ms: int = 100  # between two writes
 
 
 LIBRARIES = {
@@ -39,12 +40,14 @@ LIBRARIES = {
 QUEUES = {
     "sidekiq": Program("ruby", ["ruby", "sidekiq_jobs.rb"],
                        ["ruby", "-e", "load Gem.bin_path('sidekiq', 'sidekiq')", "--", "-r", "./sidekiq_jobs.rb",
-                        "-q", "{key}"], has_retry_setting=True),
-    "rq": Program("python", [PYTHON, "rq_jobs.py", "produce"], [PYTHON, "rq_jobs.py", "work"], has_retry_setting=True),
+                        "-q", "{key}"], has_retry_setting=True, pause_ms=250),
+    "rq": Program("python", [PYTHON, "rq_jobs.py", "produce"], [PYTHON, "rq_jobs.py", "work"],
+                  has_retry_setting=True, pause_ms=1500),  # its worker forks for each job
     "celery": Program("python", [PYTHON, "celery_jobs.py"],
-                      [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2", "--loglevel", "INFO"],
-                      has_retry_setting=True),
-    "bullmq": Program("node", ["node", "bullmq_jobs.mjs", "produce"], ["node", "bullmq_jobs.mjs", "work"]),
+                      [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2"],
+                      has_retry_setting=True, pause_ms=500),
+    "bullmq": Program("node", ["node", "bullmq_jobs.mjs", "produce"], ["node", "bullmq_jobs.mjs", "work"],
+                      pause_ms=250),
 }
 
 

@@ -43,7 +43,7 @@ class Trial:
         for (name, program), route, setting in itertools.product(programs.items(), routes, options.settings):
             if name in options.programs and (setting == "defaults" or program.has_retry_setting):
                 variables = {**routes[route], "RETRIES": "yes" if setting == "retries" else "",
-                             "PAUSE_MS": str(options.job_pause_ms if program.worker else options.pause_ms)}
+                             "PAUSE_MS": str(options.pause_ms or program.pause_ms)}
                 application = Application(f"{name}.{route}.{setting}", program, group.folder, variables)
                 group.endings.callback(application.close)
                 self.applications.append(application)
@@ -159,10 +159,9 @@ def main() -> int:
                             ("--settings", ["defaults", "retries"])):
         runner.add_argument(option, nargs="+", choices=choices, default=choices, help="default: all")
     for option, default, what in (("--kills", 10, "killed masters"), ("--restarts", 5, "rolling restarts"),
-                                  ("--pause-ms", 100, "time between a library's writes"),
-                                  ("--job-pause-ms", 500, "time between two jobs"),
                                   ("--interval", 6, "seconds for which the group is whole between two faults")):
         runner.add_argument(option, type=positive, default=default, metavar="N", help=f"{what}; default: {default}")
+    runner.add_argument("--pause-ms", type=positive, metavar="N", help="between two writes; default: see programs.py")
     runner.add_argument("--control", type=os.path.abspath, metavar="PATH",
                         help="runs this valkey-server 9 with its Sentinels, in place of Cobnut")
     options = runner.parse()
