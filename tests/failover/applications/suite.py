@@ -10,9 +10,9 @@ from __future__ import annotations
 import argparse
 import functools
 import itertools
-import os
 import time
 from collections.abc import Callable
+from unittest import SkipTest
 
 from tests.harness import Case, Runner, Suite, within
 from tests.harness.failover_group import Member
@@ -36,6 +36,8 @@ class Trial:
 
     def __init__(self, group: Deployment, options: argparse.Namespace, programs: dict[str, Program],
                  timeout_ms: int) -> None:
+        if programs.keys().isdisjoint(options.programs):
+            raise SkipTest("--programs names none of its programs")
         self.group, self.options = group, options
         self.applications: list[Application] = []
         group.deploy(timeout_ms)
@@ -162,7 +164,7 @@ def main() -> int:
                                   ("--interval", 6, "seconds for which the group is whole between two faults")):
         runner.add_argument(option, type=positive, default=default, metavar="N", help=f"{what}; default: {default}")
     runner.add_argument("--pause-ms", type=positive, metavar="N", help="between two writes; default: see programs.py")
-    runner.add_argument("--control", type=os.path.abspath, metavar="PATH",
+    runner.add_argument("--control", metavar="PATH",
                         help="runs this valkey-server 9 with its Sentinels, in place of Cobnut")
     options = runner.parse()
     install({programs[name].language for name in options.programs})
