@@ -271,11 +271,13 @@ void LoopThread::dismiss(Connection& connection) {
   if (dismissed_.emplace(&connection, now_ms() + kLingerMostMs).second) connection.dismiss();
 }
 
-// The time of a client begins when its command has ended, which may be FAILOVER or SHUTDOWN.
+// The time of a client begins when its command has ended, which may be FAILOVER or SHUTDOWN, and when
+// the backups no longer hold up its replies.
 void LoopThread::close_dismissed() {
   for (auto& [connection, until_ms] : dismissed_) {
-    if (connection->state() == Session::State::kDeferred && !stopping_)
-      until_ms = now_ms() + kLingerMostMs;
+    const bool is_owed =
+        connection->state() == Session::State::kDeferred || connection->output_withheld;
+    if (is_owed && !stopping_) until_ms = now_ms() + kLingerMostMs;
     if (now_ms() >= until_ms || connection->has_lingered(now_ms())) connection->close();
   }
 }

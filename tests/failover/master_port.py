@@ -225,6 +225,21 @@ def test_waiting_for_master(group: Group) -> None:
         assert (reply := client.read()) == b"value" or resp.is_error(reply, "MASTERDOWN"), reply
 
 
+def test_abandoned_request(group: Group) -> None:
+    """the request of a client that has given up waiting does not run when a master appears"""
+    first, *others = group.prepare(timeout_ms=PATIENT_MS)
+    first.start()
+    first.await_state("forming")
+    with raw(first.master_port, b"SET abandoned 1\r\n"):
+        began = int(first.info("server")["uptime_in_seconds"])
+        until("the client has waited", lambda: int(first.info("server")["uptime_in_seconds"]) >= began + 2)
+    for member in others:
+        member.start()
+    group.await_whole()
+    with through(first) as client:
+        client.expect("EXISTS abandoned", "0")
+
+
 @long
 def test_no_master(group: Group) -> None:
     """a connection that has waited in vain gets MASTERDOWN, also if it is still sending"""

@@ -19,7 +19,7 @@ LONG_WAITS = ["--cluster-manual-failover-timeout", PATIENT_MS, "--shutdown-timeo
 
 def hand_over(group: Group) -> None:
     old = group.await_whole()
-    old.order("FAILOVER")
+    group.order_failover(old)
     until("another member is the master", lambda: group.master() is not old)
 
 
@@ -120,7 +120,7 @@ def test_old_master_closes(group: Group) -> None:
         until("three clients are blocked", lambda: old.info("clients")["blocked_clients"] == "3")
 
         clients.append(operator := stack.enter_context(old.connect(WAIT_SECONDS)))
-        operator.ok("FAILOVER")
+        until("the master accepts FAILOVER", lambda: operator.call("FAILOVER") == b"OK")
         assert all(client.is_closed() for client in clients)
         group.await_whole()
         until("the old master is a replica", old.is_linked)

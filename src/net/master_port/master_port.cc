@@ -1,5 +1,6 @@
 #include "net/master_port/master_port.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -39,6 +40,15 @@ bool accept_preface(int fd) { return send_at_once(fd, {&kPrefaceAccepted, 1}); }
 
 void warn_of(const Status& status) {
   if (!status.ok()) log::warning("net", "master-port: %s", status.error().c_str());
+}
+
+// A client that has timed out may have sent its request again elsewhere, so this copy must not run
+// seconds later. One that closes its sending side at once, as nc does, is served if it did not wait.
+bool has_given_up(const WaitingClient& client, int64_t now_ms) {
+  constexpr int64_t kPromptMs = 500;
+  pollfd watch = {.fd = client.fd, .events = POLLRDHUP};
+  return now_ms - (client.until_ms - MasterPort::kWaitMostMs) > kPromptMs &&
+         poll(&watch, 1, 0) == 1;
 }
 
 }  // namespace
@@ -279,6 +289,8 @@ void MasterPort::dispatch_waiting() {
   for (WaitingClient& client : std::exchange(waiting_, {})) {
     if (is_stopping_) {
       refuse(client.fd, {});
+    } else if (has_given_up(client, loop_.now_ms())) {
+      ::close(client.fd);
     } else if (serves) {
       acceptor_.admit_later(new_client(client.fd, client.addresses));
     } else {

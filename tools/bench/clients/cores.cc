@@ -44,7 +44,7 @@
 #include "cores_loop.h"
 #include "executor/locks/shard_guard.h"
 #include "keyspace/upkeep.h"
-#include "main/run_server.h"
+#include "main/prepare_shards.h"
 #include "persist/aof/aof_manager.h"
 #include "persist/change_feed.h"
 #include "persist/snapshot/dump_saver.h"
