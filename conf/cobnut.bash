@@ -182,6 +182,12 @@ _cobnut_flags="
   --repl-field-ttl-replicas
   --repl-xnack-replicas
   --propagation-error-behavior
+  --failover-peers
+  --failover-vote-only
+  --master-port
+  --sentinel-port
+  --sentinel-master-name
+  --sentinel-requirepass
   --cluster-enabled
   --cluster-config-file
   --cluster-seeds
@@ -446,6 +452,9 @@ _cobnut() {
     --replica-announce-port) words="0" ;;
     --slave-announce-port) words="0" ;;
     --propagation-error-behavior) words="ignore panic panic-on-replicas" ;;
+    --failover-vote-only) words="yes no" ;;
+    --master-port) words="0" ;;
+    --sentinel-port) words="0" ;;
     --cluster-enabled) words="yes no" ;;
     --cluster-port) words="0" ;;
     --cluster-node-timeout) words="15000" ;;
