@@ -383,17 +383,6 @@ Status start_with_data(Services& services) {
   return started;
 }
 
-// Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
-Status take_role(Server& server, Services& services, const Options& options) {
-  if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
-  services.replicator.take_role();
-  if (!options.has_bus()) return cluster::check_start_outside_cluster(options.cluster_config_file);
-  auto opened = cluster::BusThread::open(server, services.replicator, options);
-  if (!opened.ok()) return Error{opened.error()};
-  services.bus = std::move(*opened);
-  return services.sentinel.open(options);
-}
-
 // Both watch the failover group, so they come before the start of the bus.
 Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& services,
                               const Options& options) {
@@ -402,6 +391,18 @@ Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& serv
   if (!opened.ok()) return Error{opened.error()};
   services.master_port = std::move(*opened);
   return Ok{};
+}
+
+// Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
+Status take_role(Server& server, Acceptor& acceptor, Services& services, const Options& options) {
+  if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
+  services.replicator.take_role();
+  if (!options.has_bus()) return cluster::check_start_outside_cluster(options.cluster_config_file);
+  auto opened = cluster::BusThread::open(server, services.replicator, options);
+  if (!opened.ok()) return Error{opened.error()};
+  services.bus = std::move(*opened);
+  if (Status listens = services.sentinel.open(options); !listens.ok()) return listens;
+  return lead_clients_to_master(server, acceptor, services, options);
 }
 
 void begin_serving(Server& server, DumpSaver& saver) {
@@ -502,9 +503,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   if (Status listening = acceptor.listen(options); !listening.ok())
     return fail_listening(options, listening.error());
   Services services(server);
-  Status taken = take_role(server, services, options);
-  if (taken.ok()) taken = lead_clients_to_master(server, acceptor, services, options);
-  if (!taken.ok()) {
+  if (Status taken = take_role(server, acceptor, services, options); !taken.ok()) {
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
     return fail_start(options, taken.error());
   }

@@ -271,8 +271,8 @@ void LoopThread::dismiss(Connection& connection) {
   if (dismissed_.emplace(&connection, now_ms() + kLingerMostMs).second) connection.dismiss();
 }
 
-// The time of a client begins when its command has ended, which may be FAILOVER or SHUTDOWN, and when
-// the backups no longer hold up its replies.
+// The time of a client begins when its command has ended, which may be FAILOVER or SHUTDOWN, and
+// when the backups no longer hold up its replies.
 void LoopThread::close_dismissed() {
   for (auto& [connection, until_ms] : dismissed_) {
     const bool is_owed =

@@ -48,7 +48,7 @@ struct GroupView {
   };
 
   State state = State::kForming;
-  std::vector<PeerView> peers;  // Those of failover-peers come first, then other members.
+  std::vector<PeerView> peers;  // The listed peers come first, then other members.
 
   // The index of the master in `peers`. It is set exactly in the state kOk, so it never names a
   // master that this member knows to be deposed.

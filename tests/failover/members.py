@@ -204,10 +204,12 @@ def test_from_redis_without_password(group: Group) -> None:
     redis = group.add(Server(programs.redis_server(), ["--save", "", "--repl-diskless-sync-delay", 0,
                                                        "--repl-ping-replica-period", 3600],
                              name="redis", parent=group.folder))
-    fill(redis, "redis")
     for member in group.prepare(flags=["--replicaof", HOST, redis.port],
                                 password="secret", timeout_ms=PATIENT_MS):
         member.start()
+    for member in group.members:
+        until(f"{member.name} has a link", member.is_linked)
+    fill(redis, "redis")
     for member in group.members:
         await_value(member, "redis")
         until("the AOF has the keys", lambda: member.info("persistence")["aof_rewrite_in_progress"] == "0")

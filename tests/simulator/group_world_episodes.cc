@@ -50,8 +50,8 @@ void GroupWorld::outlive_minority() {
   for (const size_t victim : victims) fates_[victim].starts_ms = now_ms();
 }
 
-// The master is away for a while, during which no replica may run. Then it reaches all but one, which
-// still has the news that the master has failed.
+// The master is away for a while, during which no replica may run. Then it reaches all but one,
+// which still has the news that the master has failed.
 void GroupWorld::cut_off_one_replica() {
   const size_t leader = *master(), replica = any_member();
   const uint64_t epoch = view(leader).current_epoch;
@@ -73,7 +73,8 @@ void GroupWorld::cut_off_one_replica() {
     fail("one cut link disturbs a master that most members hear");
 }
 
-// The operator adds, removes or exchanges members, and sets the option at one server after the other.
+// The operator adds, removes or exchanges members, and sets the option at one server after the
+// other.
 void GroupWorld::change_members() {
   if (!comes_to_rest()) return;
   std::vector<size_t> concerned = listed_;

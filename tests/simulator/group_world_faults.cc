@@ -52,7 +52,8 @@ bool GroupWorld::bears_loss_of_data(size_t victim) {
   return true;
 }
 
-// A majority of each list must keep their ids. A server that is new may get onto a list at any time.
+// A majority of each list must keep their ids. A server that is new may get onto a list at any
+// time.
 bool GroupWorld::bears_loss_of_id(size_t victim) {
   const auto is_new = [&](size_t member) { return member == victim || fates_[member].is_new; };
   if (2 * static_cast<size_t>(std::ranges::count_if(listed_, is_new)) >= listed_.size())

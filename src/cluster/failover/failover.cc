@@ -14,8 +14,8 @@ constexpr int64_t kPublishMs = 100;
 constexpr int64_t kOrderMs = 1000;     // A successor that has got the order has begun by then.
 constexpr int64_t kTellWaitMs = 1000;  // A shorter wait is a normal step, and is not logged.
 
-// Returns the replica that should take over, or nullptr if none can. An operator who names a replica
-// gets it, even if it is never elected by itself.
+// Returns the replica that should take over, or nullptr if none can. An operator who names a
+// replica gets it, even if it is never elected by itself.
 const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& request) {
   const Peer* best = nullptr;
   for (const Peer& peer : bus.failover.peers) {
@@ -214,7 +214,8 @@ PeerReport Failover::own_report(const BusContext& bus) const {
   return report;
 }
 
-// Each state is logged once. Only the master logs differences, because it is the one to compare with.
+// Each state is logged once. Only the master logs differences, because it is the one to compare
+// with.
 void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
   if (std::exchange(wait_, waits_for) != waits_for)
     wait_began_ms_ = waits_for.empty() ? kForever : bus.now_ms;

@@ -221,7 +221,7 @@ void Forming::seek_group(BusContext& bus) {
   const Peer* const member = peer_in_group(bus);
   // The group that this node has accepted may have ended while another one has begun.
   if (state.membership.stage == FormingStage::kAccepts && !is_proposal_alive(bus))
-    set_stage(bus, FormingStage::kAlone);
+    set_stage(bus, FormingStage::kSeeks);
   if (member != nullptr) return approach(bus, *member);
   state.obeys_replicaof |= std::ranges::all_of(state.peers, &Peer::was_tried);
   agree_on_founder(bus);
@@ -261,13 +261,13 @@ void Forming::agree_on_founder(BusContext& bus) {
   const Peer* const founder = chosen.ok() ? *chosen : nullptr;
   obstacle_ = chosen.ok() ? "The group is forming around " + founder->label() : chosen.error();
   if (founder == nullptr || founder->id != bus.myself().id) {
-    if (stage == FormingStage::kProposes) set_stage(bus, FormingStage::kAlone);
-    if (founder != nullptr && stage == FormingStage::kAlone &&
+    if (stage == FormingStage::kProposes) set_stage(bus, FormingStage::kSeeks);
+    if (founder != nullptr && stage == FormingStage::kSeeks &&
         founder->report.membership.stage == FormingStage::kProposes)
       set_stage(bus, FormingStage::kAccepts, founder->report.membership.group);
     return;
   }
-  if (stage == FormingStage::kAlone)
+  if (stage == FormingStage::kSeeks)
     return set_stage(bus, FormingStage::kProposes, NodeId(bus.random_id()));
   const NodeId group = state.membership.group;
   NodeIds members;

@@ -9,7 +9,8 @@ namespace cobnut::cluster {
 // Returns true if the peer's last report shows it in this node's group.
 bool is_in_own_group(const BusContext& bus, const Peer& peer);
 
-// Returns the node with this id. If the table lacks it, it is added as a replica without an address.
+// Returns the node with this id. If the table lacks it, it is added as a replica without an
+// address.
 Node& node_of_group(BusContext& bus, const NodeId& id);
 
 // Takes the newest lists that the roster or a report shows.

@@ -26,9 +26,9 @@ bool MemberLists::all_name(const NodeId& id) const {
 }
 
 std::string write_membership(const MembershipRecord& record) {
-  const bool is_alone = record.stage == MembershipRecord::Stage::kAlone;
+  const bool seeks = record.stage == MembershipRecord::Stage::kSeeks;
   std::string text = std::to_string(static_cast<int>(record.stage)) + ":" +
-                     (is_alone ? "" : record.group.text()) + ":" + joined(record.replaced) + ":" +
+                     (seeks ? "" : record.group.text()) + ":" + joined(record.replaced) + ":" +
                      std::to_string(record.members.version.epoch) + ":" +
                      std::to_string(record.members.version.serial);
   for (const NodeIds& list : record.members.lists) text += ":" + joined(list);
@@ -42,7 +42,7 @@ std::optional<MembershipRecord> read_membership(Bytes text) {
   MembershipRecord record = {.stage = static_cast<Stage>(*stage)};
 
   const Bytes group = cut_field(&text, ':');
-  if (record.stage == Stage::kAlone ? !group.empty() : !is_node_id(group)) return std::nullopt;
+  if (record.stage == Stage::kSeeks ? !group.empty() : !is_node_id(group)) return std::nullopt;
   record.group = NodeId(group);
   if (!read_ids(cut_field(&text, ':'), &record.replaced) ||
       record.replaced.size() > MembershipRecord::kReplacedMax)

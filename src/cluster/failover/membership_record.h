@@ -13,7 +13,7 @@ namespace cobnut::cluster {
 // The members of a group, which are the witnesses of its newest known roster. There are several
 // lists while the members change. Votes and leases need a majority of each list.
 struct MemberLists {
-  RosterVersion version;       // that of the roster
+  RosterVersion version;       // the roster's version
   std::vector<NodeIds> lists;  // The newest is the last. No list is empty.
 
   static MemberLists of(const Roster& roster);
@@ -27,19 +27,19 @@ struct MembershipRecord {
   static constexpr size_t kReplacedMax = 8;
 
   enum class Stage : uint8_t {
-    kAlone,
+    kSeeks,     // It has agreed to nothing.
     kProposes,  // It founds `group` when all peers have accepted that.
     kAccepts,   // It joins `group` when that exists, and gives up its own keys then.
     kFounded,   // It has founded `group`, but serves nothing until its first roster is settled.
     kFormed,    // It belongs to `group`, and takes a new node id if it ever leaves.
   };
 
-  Stage stage = Stage::kAlone;
-  NodeId group;         // unless it is alone
+  Stage stage = Stage::kSeeks;
+  NodeId group;         // It is empty in the stage kSeeks.
   MemberLists members;  // It has lists exactly from the stage kFounded on.
 
-  // The groups that FAILOVER TAKEOVER has ended before this one, oldest first. A server that is in no
-  // group keeps the one that it has left here.
+  // The groups that FAILOVER TAKEOVER has ended before this one, oldest first. A server that is in
+  // no group keeps the one that it has left here.
   NodeIds replaced;
 
   bool is_formed() const { return stage >= Stage::kFounded; }

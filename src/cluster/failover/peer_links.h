@@ -7,8 +7,8 @@
 
 namespace cobnut::cluster {
 
-// Makes `bus.failover.peers` the entries of the option, and then the addresses of the other nodes in
-// the table. An entry that stays keeps its link and its report.
+// Makes `bus.failover.peers` the entries of the option, and then the addresses of the other nodes
+// in the table. An entry that stays keeps its link and its report.
 void update_peers(BusContext& bus);
 
 // Returns the entry that leads to this address.

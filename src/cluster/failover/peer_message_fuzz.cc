@@ -19,7 +19,7 @@ void read_twice(Bytes data) {
 
 MembershipRecord some_membership(FuzzChoices& choices) {
   MembershipRecord record = {.stage = static_cast<MembershipRecord::Stage>(choices.below(5))};
-  if (record.stage != MembershipRecord::Stage::kAlone) record.group = NodeId(choices.id());
+  if (record.stage != MembershipRecord::Stage::kSeeks) record.group = NodeId(choices.id());
   if (choices.flip()) record.replaced = {NodeId(choices.id())};
   record.members.version = {choices.below(65536), choices.below(65536)};
   for (size_t lists = record.is_formed() ? 1 + choices.below(3) : 0; lists > 0; lists--) {

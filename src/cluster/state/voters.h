@@ -9,8 +9,8 @@
 
 namespace cobnut::cluster {
 
-// Returns true if the votes and reports of this node may count. In a group that holds for every node
-// in the table, because is_majority() decides by the lists of the moment.
+// Returns true if the votes and reports of this node may count. In a group that holds for every
+// node in the table, because is_majority() decides by the lists of the moment.
 bool is_voter(const BusContext& bus, const Node& node);
 
 // Returns what the server log calls the voters.

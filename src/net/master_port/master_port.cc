@@ -43,7 +43,8 @@ void warn_of(const Status& status) {
 }
 
 // A client that has timed out may have sent its request again elsewhere, so this copy must not run
-// seconds later. One that closes its sending side at once, as nc does, is served if it did not wait.
+// seconds later. One that closes its sending side at once, as nc does, is served if it did not
+// wait.
 bool has_given_up(const WaitingClient& client, int64_t now_ms) {
   constexpr int64_t kPromptMs = 500;
   pollfd watch = {.fd = client.fd, .events = POLLRDHUP};

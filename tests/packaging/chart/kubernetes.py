@@ -177,7 +177,7 @@ class Kubernetes(Fixture):
         until("all pods are ready", lambda: all(pod.is_ready(for_seconds) for pod in self.pods.values()))
 
     def log_in(self, host: str, port: str = "redis") -> Client:
-        """A client that has given the password. The host is the address or the name of a pod, and the port is a name."""
+        """A client that has given the password. The host is a pod's address or name, and the port is a name."""
         pods = [pod for pod in list(self.pods.values()) if host in (pod.address, f"{pod.name}.{DOMAIN}")]
         if not pods:
             raise ConnectionError(f"no pod is at {host}")
