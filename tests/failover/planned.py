@@ -207,7 +207,8 @@ def test_aborted_stop(group: Group) -> None:
 
     with replica.connect(WAIT_SECONDS) as script, replica.connect(WAIT_SECONDS) as operator:
         operator.ok("CONFIG SET busy-reply-threshold 10")
-        script.send_requests([["EVAL_RO", "while true do redis.call('GET', 'key') end", 0]])
+        # A stop waits for a transaction, but would end a script that is alone.
+        script.send_requests([["MULTI"], ["EVAL_RO", "while true do redis.call('GET', 'key') end", 0], ["EXEC"]])
         until("the replica is busy", lambda: resp.is_error(operator.call("PING"), "BUSY"))
         replica.process.terminate()
         until("master-port refuses clients", lambda: not listens())
