@@ -32,9 +32,10 @@ def test_try_failover(group: Group) -> None:
             with Client(sentinel_port) as sentinel:
                 sentinel.expect("ROLE", f"[sentinel [{MASTER_NAME}]]")
         check_refused(words, "--port moves the group")
-        until("the key is written", lambda: answers(int(steps[1]), b"OK", "SET", "cart:1", "paid"))
-        os.kill(int(steps[2]), signal.SIGKILL)
-        until("the successor has the key", lambda: answers(int(steps[1]), b"paid", "GET", "cart:1"))
+        master_port, master_pid = int(steps[1]), int(steps[2])
+        until("the key is written", lambda: answers(master_port, b"OK", "SET", "cart:1", "paid"))
+        os.kill(master_pid, signal.SIGKILL)
+        until("the successor has the key", lambda: answers(master_port, b"paid", "GET", "cart:1"))
     check_refused([group.binary, "--try-cluster", "1", "--port", str(port), "--dir", folder], "with --try-failover")
     with started(words, group.folder, LAST_WORDS):
         until("the group has kept the key", lambda: answers(port + 3, b"paid", "GET", "cart:1"))
