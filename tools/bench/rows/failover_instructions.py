@@ -2,24 +2,29 @@
 
 GET stands beside a single server, and SET beside a cluster's master with `backup-count 1`. A master pays for each of
 its replicas, so both have one and then two. All servers run under callgrind, which counts only at the master and only
-during the load. That includes the work of its bus in that time.
+during the load. The main thread and the bus thread are left out: they work by timers, so callgrind's slowness would
+multiply their share.
 """
 import contextlib
 import re
 import subprocess
 from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from tests.harness.failover_group import PATIENT_MS
 
 from ..clients import load
 from ..kinds import Kind, Metered
 from ..report import judged
 from . import backups, cluster
 from .failover import new_group
-from .replicas import MASTER_OPTIONS
 
 NAME = "failover_instructions"
-CALLGRIND = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", "--instr-atstart=no"]
+# Each thread gets a file profile-NN in the server's directory. The main thread has the number 01.
+CALLGRIND = ["valgrind", "--tool=callgrind", "--callgrind-out-file=profile", "--separate-threads=yes",
+             "--fair-sched=yes", "--instr-atstart=no"]
+BUS_FUNCTION = "cobnut::cluster::BusThread::after_poll"  # only the bus thread runs it
 KEYS, OPERATIONS, PIPELINE = 100_000, 192_000, 16
-TIMEOUT_MS = 15_000  # the default of a cluster; callgrind would make a node miss a shorter one
 GET, SET = cluster.COMMANDS
 GET_MUST, SET_MUST = 1.05, 1.0
 
@@ -28,7 +33,7 @@ GET_MUST, SET_MUST = 1.05, 1.0
 def group_master(kind: Kind, replicas: int) -> Iterator[Metered]:
     with new_group(kind) as group:
         own_flags = {2: ["--failover-vote-only", "yes"]} if replicas == 1 else {}
-        for member in group.prepare(3, MASTER_OPTIONS, own_flags, timeout_ms=TIMEOUT_MS):
+        for member in group.prepare(3, own_flags=own_flags, timeout_ms=PATIENT_MS):
             member.wrapper = CALLGRIND
             member.start()
         master = group.await_whole()
@@ -40,6 +45,12 @@ def group_master(kind: Kind, replicas: int) -> Iterator[Metered]:
 def cluster_master(kind: Kind, replicas: int) -> Iterator[Metered]:
     with backups.backed(kind, 1, replicas=replicas, wrapper=CALLGRIND) as nodes:
         yield nodes[0]
+
+
+def instructions_in(folder: str) -> int:
+    profiles = [path.read_text(encoding="utf-8") for path in sorted(Path(folder).glob("profile-*"))[1:]]
+    return sum(int(total) for profile in profiles if BUS_FUNCTION not in profile
+               for total in re.findall(r"^totals: (\d+)", profile, re.MULTILINE))
 
 
 def count(started: contextlib.AbstractContextManager[Metered], command: list[str], keys: int,
@@ -54,9 +65,9 @@ def count(started: contextlib.AbstractContextManager[Metered], command: list[str
         load.run(server, words, None)
         instrument("off")
         server.terminate()
-        found = re.search(r"Collected : ([1-9]\d*)", server.log())
-        assert found, f"callgrind has counted nothing:\n{server.log()[-2000:]}"
-        return int(found[1]) / operations
+        instructions = instructions_in(server.folder)
+        assert instructions, f"callgrind has counted nothing:\n{server.log()[-2000:]}"
+        return instructions / operations
 
 
 def run(wanted: Callable[[str], bool], ours: Kind, amount: Callable[[int], int]) -> None:
