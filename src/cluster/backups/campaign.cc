@@ -13,6 +13,15 @@ namespace {
 constexpr int64_t kAskAgainMs = 200;
 constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
 constexpr int64_t kBackOffMax = 8;  // times these pauses
+constexpr int64_t kPauseTurnsMax = 8;
+
+// Returns the pause before the next attempt. In a failover group it doubles, so that one of two
+// candidates gets through even if each step takes seconds.
+int64_t grown_pause_ms(const BusContext& bus, int64_t first_ms, int64_t attempts) {
+  if (!bus.is_failover_group()) return attempts * first_ms;
+  return std::min(first_ms << std::max<int64_t>(attempts - 1, 0),
+                  kPauseTurnsMax * turn_ms(bus) + first_ms);
+}
 
 // A campaign makes copies stop following their master. So in a failover group it begins only when
 // it could get its votes, like after the pre-vote of Raft.
@@ -253,7 +262,9 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMes
 }
 
 void Campaign::back_off(BusContext& bus) {
-  backoff_until_ms_ = bus.now_ms + turn_ms(bus);
+  const bool grows = bus.is_failover_group() && began_ms_ != kNever;
+  backoff_until_ms_ =
+      bus.now_ms + grown_pause_ms(bus, turn_ms(bus), grows ? std::max<int64_t>(attempts_, 1) : 1);
   if (stage_ != Stage::kWaits) retry_ms_ = bus.now_ms;
   bus.tick_at(bus.now_ms);
 }
@@ -261,7 +272,8 @@ void Campaign::back_off(BusContext& bus) {
 // Each attempt makes many nodes save their tables, so the pauses grow.
 void Campaign::retry_soon(BusContext& bus, int64_t pause_ms) {
   if (retry_ms_ != kForever) return;
-  retry_ms_ = bus.now_ms + attempts_ * (pause_ms + bus.random_below(2 * pause_ms));
+  retry_ms_ =
+      bus.now_ms + grown_pause_ms(bus, pause_ms + bus.random_below(2 * pause_ms), attempts_);
   bus.tick_at(retry_ms_);
 }
 
