@@ -199,6 +199,18 @@ def test_takeover(group: Group) -> None:
     assert group.ask("GET", "key") == b"newer"
 
 
+def test_no_takeover_by_wrong_password(group: Group) -> None:
+    """a member that cannot log in at the others names its password, and refuses FAILOVER TAKEOVER"""
+    group.form(password="secret", timeout_ms=PATIENT_MS)
+    lonely = group.replicas()[0]
+    lonely.set_flag("masterauth", "outdated")
+    lonely.restart()
+    for member in group.members:  # The others now ping often, and it gives them up soon.
+        member.configure("cluster-node-timeout", 10_000 if member is lonely else 4000)
+    await_reason(lonely, "masterauth")
+    assert "masterauth" in resp.as_text(lonely.ask("FAILOVER", "TAKEOVER"))
+
+
 def test_from_redis_without_password(group: Group) -> None:
     """members with a password follow a master without one, and still form after restarts and that master's death"""
     redis = group.add(Server(programs.redis_server(), ["--save", "", "--repl-diskless-sync-delay", 0,

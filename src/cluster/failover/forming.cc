@@ -5,6 +5,7 @@
 
 #include "cluster/backups/group.h"
 #include "cluster/failover/founder.h"
+#include "cluster/failover/group_status.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/state/membership.h"
@@ -157,6 +158,7 @@ Status found_group_alone(BusContext& bus) {
     return Error{"This member has founded a new group already"};
   if (bus.replication.syncs) return Error{"This member is loading its data"};
   if (!bus.can_save) return Error{"This member cannot save its cluster-config-file"};
+  if (const std::string callers = unanswering_callers(bus); !callers.empty()) return Error{callers};
   for (const Peer& peer : bus.failover.peers) {
     if (!peer.answers || !is_in_own_group(bus, peer) || peer.id == bus.myself().id) continue;
     if (bus.copy.term != 0 && peer.master == bus.myself().id) continue;  // Its data are from here.

@@ -20,7 +20,8 @@ std::string obstacle_in_reports(const BusContext& bus) {
     return peer.report.loads || peer.report.membership.is_formed();
   };
   if (const std::string some = labels_of(bus, is_silent); !some.empty())
-    return "The group forms when all peers answer. It waits for " + some;
+    return "The group forms when all peers answer. It waits for " + some +
+           ". If these run, check their bind and their passwords";
   if (const std::string some = labels_of(bus, is_repeated); !some.empty())
     return "These entries of failover-peers lead to the same server: " + some;
   if (peer_with(bus, bus.myself().id) == nullptr) return kNotAmongPeers;

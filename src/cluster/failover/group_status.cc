@@ -150,18 +150,33 @@ GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
   return status;
 }
 
+std::string unanswering_callers(const BusContext& bus) {
+  NodeIds callers = silent_members(bus);
+  std::erase_if(callers, [&](const NodeId& id) {
+    return bus.since(bus.members.find(id.bytes())->heard_ms) >= bus.timeout_ms();
+  });
+  if (callers.empty()) return {};
+  return "This member cannot reach " + describe_nodes(bus, callers) +
+         ", although they reach it. Check its masterauth, its failover-peers and the firewall";
+}
+
 std::string explain_wait(const BusContext& bus, const GroupStatus& status, const NodeIds& unheard) {
   const std::string advice =
       ". If these never return, FAILOVER TAKEOVER at one member founds a new group from its data";
   if (status.state == GroupState::kOk) return {};
   if (status.state == GroupState::kRemoved) return "This server was removed from its group";
   if (status.state == GroupState::kNoMajority) {
+    if (std::string callers = unanswering_callers(bus); !callers.empty()) return callers;
     return "This member reaches no majority of its group, and waits for " +
            describe_nodes(bus, silent_members(bus)) + advice;
   }
   if (!bus.failover.membership.members.any_names(bus.myself().id))
     return "This server waits to be taken in. All members must list it in failover-peers";
-  if (unheard.empty()) return "The group is electing a master";
+  const auto is_only_slow = [&](const NodeId& id) {
+    const Peer* const peer = peer_with(bus, id);
+    return peer != nullptr && is_reachable(bus, *peer) && id != bus.myself().head().id;
+  };
+  if (std::ranges::all_of(unheard, is_only_slow)) return "The group is electing a master";
   return "The election must not lose a write, so it waits for " + describe_nodes(bus, unheard) +
          advice;
 }

@@ -36,6 +36,10 @@ GroupStatus judge_group(const BusContext& bus, bool has_begun_term);
 // which this node's election cannot end.
 std::string explain_wait(const BusContext& bus, const GroupStatus& status, const NodeIds& unheard);
 
+// Returns a sentence about the members that call this node but do not answer it, or an empty text.
+// They are alive, so the fault is likely in this node's options.
+std::string unanswering_callers(const BusContext& bus);
+
 // Returns the names of the settings in which a peer differs from this node.
 std::vector<std::string> differences_of(const BusContext& bus, const Peer& peer);
 
