@@ -184,8 +184,11 @@ class ConfReader {
         return is_no(words[i + 1], "replication state");
       if (words[i] == "witness" && !read_witness(words[i + 1], &view_.witnessed.emplace_back()))
         return is_no(words[i + 1], "witness state");
-      if (words[i] == "failover" && !read_membership(view_.failover = words[i + 1]))
-        return is_no(words[i + 1], "state of a failover group");
+      if (words[i] == "failover") {
+        view_.failover = words[i + 1];
+        if (!read_membership(view_.failover))
+          return is_no(words[i + 1], "state of a failover group");
+      }
       if (words[i] != "currentEpoch" && words[i] != "lastVoteEpoch") continue;
       uint64_t* epoch = words[i] == "currentEpoch" ? &view_.current_epoch : &view_.last_vote_epoch;
       if (!read_number(words[i + 1], UINT64_MAX, epoch)) return is_no(words[i + 1], "epoch");

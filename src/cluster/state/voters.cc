@@ -21,6 +21,7 @@ VoterList members_of(const BusContext& bus, const NodeIds& ids) {
 
 std::vector<VoterList> voter_lists(const BusContext& bus) {
   std::vector<VoterList> lists;
+  lists.reserve(bus.failover.membership.members.lists.size());
   for (const NodeIds& ids : bus.failover.membership.members.lists)
     lists.push_back(members_of(bus, ids));
   if (!lists.empty()) return lists;
