@@ -23,9 +23,10 @@ FailoverGroup::View FailoverGroup::view() const {
 
 void FailoverGroup::publish(View view) {
   MutexLock lock(mutex_);
-  const View before = std::exchange(view_, view);
+  const View before = std::exchange(view_, std::move(view));
+  const View after = view_;
   lock.unlock();
-  for (const Watcher& watcher : watchers_) watcher(before, view);
+  for (const Watcher& watcher : watchers_) watcher(before, after);
 }
 
 }  // namespace cobnut

@@ -119,10 +119,10 @@ bool LoginGuard::is_protected(bool is_loopback) {
 
 // A user without a password accepts any, but the proof needs a key that both sides have. This
 // member's own masterauth is one, so that a running group can get its first password.
-std::vector<std::string> LoginGuard::keys_of(Bytes name) {
-  const acl::UserPointer user = users_.find(name);
-  if (user == nullptr || !user->is_on()) return {};
-  if (user->needs_password()) return user->password_hashes();
+std::vector<std::string> LoginGuard::keys_of(Bytes user) {
+  const acl::UserPointer found = users_.find(user);
+  if (found == nullptr || !found->is_on()) return {};
+  if (found->needs_password()) return found->password_hashes();
   return {acl::password_hash(""), rules_.password_hash};
 }
 
