@@ -5,7 +5,7 @@ import contextlib
 import os
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import HOST, WAIT_SECONDS, Client, resp, until
@@ -15,6 +15,8 @@ from tests.harness.marks import long, sanitized
 PIPELINE = 20
 INCR_SCRIPT = "return redis.call('INCR', KEYS[1])"
 LONG_WAITS = ["--cluster-manual-failover-timeout", PATIENT_MS, "--shutdown-timeout", PATIENT_MS // 1000]
+
+Load = Callable[[Group], contextlib.AbstractContextManager[None]]
 
 
 def hand_over(group: Group) -> None:
@@ -80,13 +82,44 @@ def counting(group: Group) -> Iterator[None]:
     assert [int(value) for value in values] == [counter.replies for counter in counters]
 
 
-def change_under_load(group: Group, rounds: int) -> None:
+def collect_replies(port: int, request: list, stops: threading.Event) -> list:
+    """Repeats one request, and returns the replies that are no errors. It reconnects."""
+    replies = []
+    while not stops.is_set():
+        try:
+            with Client(port, timeout=WAIT_SECONDS) as client:
+                while not stops.is_set():
+                    if not resp.is_error(reply := client.call(*request)):
+                        replies.append(reply)
+        except ConnectionError:
+            stops.wait(0.02)
+    return replies
+
+
+@contextlib.contextmanager
+def queueing(group: Group) -> Iterator[None]:
+    """During the block, workers wait for jobs through each member. Afterwards each job is at a worker or in the queue."""
+    queue, stops = os.urandom(8).hex(), threading.Event()
+    ports = [member.master_port for member in group.members]
+    with ThreadPoolExecutor(3 * len(ports)) as pool:
+        pushes = [pool.submit(collect_replies, port, ["LPUSH", queue, "job"], stops) for port in ports]
+        pops = [pool.submit(collect_replies, port, ["BRPOP", queue, 0.2], stops) for port in ports * 2]
+        try:
+            until("a worker waits", lambda: group.master().info("clients")["blocked_clients"] != "0")
+            yield
+        finally:
+            stops.set()
+    taken = sum(reply == [queue.encode(), b"job"] for run in pops for reply in run.result())
+    assert taken + group.ask("LLEN", queue) == sum(len(run.result()) for run in pushes)
+
+
+def change_under_load(group: Group, rounds: int, load: Load = counting) -> None:
     group.form(flags=LONG_WAITS, timeout_ms=PATIENT_MS)
     for _ in range(rounds):
-        with counting(group):
+        with load(group):
             hand_over(group)
         for member in group.replicas()[0], group.master():
-            with counting(group):
+            with load(group):
                 member.terminate()
             member.start()
             group.await_whole()
@@ -102,6 +135,12 @@ def test_exact_counts(group: Group) -> None:
 def test_exact_counts_long(group: Group) -> None:
     """the same, twenty times"""
     change_under_load(group, rounds=20)
+
+
+@long
+def test_blocked_pops(group: Group) -> None:
+    """through ten rounds of planned changes, each job that a blocked worker takes reaches that worker"""
+    change_under_load(group, rounds=10, load=queueing)
 
 
 def test_old_master_closes(group: Group) -> None:
