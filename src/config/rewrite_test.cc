@@ -58,7 +58,7 @@ Options all_changed() {
           std::string("::1 127.0.0.1"), std::string("nosave force"), std::string("50 60"),
           std::string("7 8"), std::string("KEA"), std::string("127.0.0.1"), std::string("::1"),
           std::string("2mb"), std::string("64"), std::string("node:7000"), std::string("TLSv1.3"),
-          std::string("0.2"), std::string("7.2.4")}) {
+          std::string("0.2"), std::string("7.2.4"), std::string("a:1 b:1 c:1")}) {
       if (set_option_text(changed, option, value) || option_is_default(changed, option)) continue;
       options = changed;
       break;

@@ -130,8 +130,8 @@ TEST_CASE("unknown names") {
         "c.toml:1: option port is in no table: did you mean network.port?");
   const std::string tables =
       ": there are [network] [security] [threads] [search] [keyspace] [types] [memory] [scripts] "
-      "[process] [monitoring] [log] [persistence] [backups] [replication] [cluster] [tls] [redis] "
-      "[map] [rename-command] [user]";
+      "[process] [monitoring] [log] [persistence] [backups] [replication] [failover] [cluster] "
+      "[tls] [redis] [map] [rename-command] [user]";
   CHECK(toml_error("[ssl]\n") == "c.toml:1: unknown table [ssl]" + tables);
   CHECK(toml_error("[[network]]\nport = 1") ==
         "c.toml:1: [[network]]: write it once, as [network]");
