@@ -1,4 +1,6 @@
 """To its clients a member is a standalone server. Without a majority it runs no command on data."""
+from __future__ import annotations
+
 import contextlib
 import os
 import subprocess
