@@ -401,6 +401,8 @@ TEST_CASE("ending: if the disk does not take the last changes, the server goes o
   CHECK(eventually([&] { return counters.all_count(); }));
   server.set(DiskFault::kFull);
   Connection client = server->connect();
+  CHECK(
+      eventually([&] { return info_value(client, "default", "aof_last_write_status") == "err"; }));
   CHECK(client.run({"SHUTDOWN"}).text() == "ERR Errors trying to SHUTDOWN. Check logs.");
   CHECK(says(*server, "the disk does not take the last changes of the data log"));
   server.set(DiskFault::kNone);
