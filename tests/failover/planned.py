@@ -98,7 +98,7 @@ def collect_replies(port: int, request: list, stops: threading.Event) -> list:
 
 @contextlib.contextmanager
 def queueing(group: Group) -> Iterator[None]:
-    """During the block, workers wait for jobs through each member. Afterwards each job is at a worker or in the queue."""
+    """During the block, workers wait for jobs through each member. Afterwards each job is taken or still queued."""
     queue, stops = os.urandom(8).hex(), threading.Event()
     ports = [member.master_port for member in group.members]
     with ThreadPoolExecutor(3 * len(ports)) as pool:
