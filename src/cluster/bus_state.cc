@@ -292,6 +292,7 @@ void BusState::Parts::take(const input::Publish& publish) {
 }
 
 void BusState::Parts::take(const input::Saved& saved) {
+  bus.save_ms = std::max(saved.took_ms, bus.save_ms * 3 / 4);
   if (std::exchange(bus.can_save, saved.ok) == saved.ok) return;
   bus.warn(saved.ok
                ? "The cluster-config-file can be saved again"

@@ -144,6 +144,7 @@ struct Stop {
 // tries to save once a second.
 struct Saved {
   bool ok;
+  int64_t took_ms = 0;
 };
 }  // namespace input
 

@@ -46,6 +46,27 @@ std::string GroupWorld::run() {
   return clients_.judge().verdict().empty() ? verdict_ : clients_.judge().verdict();
 }
 
+// The timeouts are long, so only a rival candidate can spoil the election.
+std::string GroupWorld::hand_over_slowly(int64_t slow_save_ms) {
+  constexpr int64_t kPatienceMs = 60'000;
+  for (const size_t member : listed_) {
+    BusSettings& settings = (*this)[member].settings;
+    settings.node_timeout_ms = settings.manual_failover_timeout_ms = kPatienceMs;
+    fates_[member].starts_ms = now_ms() + random_below(300);
+  }
+  save_ms = slow_save_ms;
+  has_writers_ = true;
+  if (!pass_until([this] { return is_at_rest(); }, 2 * kPatienceMs)) return "it does not form";
+  const size_t leader = *master(), witness = listed_[leader == listed_[0] ? 1 : 0];
+  const uint64_t epoch = view(witness).current_epoch;
+  stop(leader);
+  if (!pass_until([&] { return master().value_or(leader) != leader; }, kPatienceMs) ||
+      !takes_writes(kPatienceMs))
+    fail("no successor serves");
+  if (view(witness).current_epoch != epoch + 1) fail("the handover takes several elections");
+  return clients_.judge().verdict().empty() ? verdict_ : clients_.judge().verdict();
+}
+
 // The servers start at different times, and half of the groups form under faults. In some of these
 // no client writes yet, so that any number of disks may be lost.
 void GroupWorld::form() {

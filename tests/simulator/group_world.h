@@ -41,6 +41,8 @@ class GroupWorld : private Network {
 
   // Returns what went wrong, or an empty text.
   std::string run();
+  // The master stops while each save of nodes.conf takes this long. Returns the same.
+  std::string hand_over_slowly(int64_t slow_save_ms);
 
  private:
   static constexpr int64_t kTimeoutMs = 1000;

@@ -34,6 +34,17 @@ TEST_CASE("failover group: no reply lacks an acknowledged write, and it recovers
     CHECK(count > 0);
 }
 
+TEST_CASE("failover group: a handover takes one election, even with slow disks") {
+  GroupCounts counts;
+  for (uint64_t seed = 1; seed <= (kHasFewSlots ? 40 : 1); seed++) {
+    CAPTURE(seed);
+    GroupShape shape = GroupShape::of(seed);
+    shape.durabilities = {Durability::kEverysec};  // with `always`, such replicas count as late
+    GroupWorld world(shape, seed, Safeguard::kNone, counts);
+    CHECK(world.hand_over_slowly(static_cast<int64_t>(seed) * 25) == "");
+  }
+}
+
 TEST_CASE("failover group: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
   using enum Safeguard;
   constexpr Bytes kLoss = "acknowledged write";

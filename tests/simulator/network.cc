@@ -325,7 +325,7 @@ void Network::finish(size_t machine, const Actions& actions, const std::string& 
   Machine& self = machines_[machine];
   const bool has_failed = actions.saves && self.has_broken_disk;
   if (actions.saves && !has_failed) self.disk = conf;
-  if (actions.saves) step(machine, input::Saved{!has_failed});
+  if (actions.saves) step(machine, input::Saved{!has_failed, save_ms});
   if (actions.gate && !has_failed && self.copy != nullptr) self.copy->set_gate(*actions.gate);
   if (actions.serve && actions.serve->is_down && self.copy != nullptr)
     self.copy->forfeit_if_lapsed();

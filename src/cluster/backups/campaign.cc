@@ -272,6 +272,7 @@ void Campaign::back_off(BusContext& bus) {
 // Each attempt makes many nodes save their tables, so the pauses grow.
 void Campaign::retry_soon(BusContext& bus, int64_t pause_ms) {
   if (retry_ms_ != kForever) return;
+  pause_ms += 2 * step_ms(bus);
   retry_ms_ =
       bus.now_ms + grown_pause_ms(bus, pause_ms + bus.random_below(2 * pause_ms), attempts_);
   bus.tick_at(retry_ms_);

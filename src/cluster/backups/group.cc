@@ -84,7 +84,15 @@ void tick_fast(BusContext& bus) {
   bus.has_changed = true;
 }
 
-int64_t turn_ms(const BusContext& bus) { return std::clamp<int64_t>(bus.timeout_ms(), 300, 1000); }
+// One stall of the disk must not delay the next election for long.
+int64_t step_ms(const BusContext& bus) {
+  return bus.is_failover_group() ? std::min(bus.save_ms, bus.timeout_ms() / 4) : 0;
+}
+
+int64_t turn_ms(const BusContext& bus) {
+  constexpr int64_t kSteps = 8;  // An election takes five saves in a row, and more may interfere.
+  return std::clamp<int64_t>(bus.timeout_ms(), 300, 1000) + kSteps * step_ms(bus);
+}
 
 // A master of an older version does not know the wish. A permission that is older than the roster
 // in these data was given before this replica was added.

@@ -23,6 +23,8 @@ void depose(BusContext& bus, Bytes why);
 uint64_t need_gate(BusContext& bus);
 // A step of a roster or an election has begun, so the next ticks come soon.
 void tick_fast(BusContext& bus);
+// What a slow disk adds to each step of an election in a failover group.
+int64_t step_ms(const BusContext& bus);
 // So long a candidate has for its election before other copies begin theirs.
 int64_t turn_ms(const BusContext& bus);
 

@@ -344,10 +344,11 @@ void BusThread::perform_at_once(const Actions& actions) {
 }
 
 Status BusThread::save(const ClusterView& view) {
+  const int64_t began_ms = monotonic_clock_ms();
   Status saved = file_->save(view);
   if (!saved.ok() && !save_failed_) log::warning("cluster", "%s", saved.error().c_str());
   save_failed_ = !saved.ok();
-  state_.step(input::Saved{saved.ok()});
+  state_.step(input::Saved{saved.ok(), monotonic_clock_ms() - began_ms});
   return saved;
 }
 
