@@ -146,10 +146,24 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   return keys.effects() != nullptr ? perform_command() : perform_plain();
 }
 
+// This is perform_command() for the usual read at a server with a log or replicas. It is recorded
+// only for the keys that it finds expired.
+[[gnu::noinline]] Outcome Call::perform_recorded_read() {
+  Effects& effects = *keys.effects();
+  Context cx = context();
+  effects.begin_command(client_.id);
+  cx.spec.run(cx, request_.args);
+  effects.end_command(cx, request_.args);
+  return Outcome::kRan;
+}
+
 [[gnu::always_inline]] inline Outcome Call::perform(const ScriptRights* script, RequestWait* wait) {
-  if (keys.effects() != nullptr || server_.write_guards.has_gates()) [[unlikely]]
-    return perform_watched(script, wait);
-  return perform_plain();
+  if (keys.effects() == nullptr && !server_.write_guards.has_gates()) [[likely]]
+    return perform_plain();
+  const bool is_usual_read = (request_.spec->flags & (kReadonly | kWrite)) == kReadonly &&
+                             !server_.write_guards.has_gates() && !client_.tracks_reads &&
+                             !keys.effects()->has_weaker_maps();
+  return is_usual_read ? perform_recorded_read() : perform_watched(script, wait);
 }
 
 // A reader needs no scope, since it is retried with exclusive locks if it meets something that has

@@ -71,6 +71,7 @@ class Call {
   Outcome perform(const ScriptRights* script, RequestWait* wait);
   template <typename Function>
   Outcome perform_recorded(Function function);
+  Outcome perform_recorded_read();
   Outcome perform_watched(const ScriptRights* script, RequestWait* wait);
   Outcome perform_with_tier(const ScriptRights* script, RequestWait* wait);
   Outcome perform_with_stores(const ScriptRights* script, RequestWait* wait, TierGate* tier);

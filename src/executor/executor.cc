@@ -350,7 +350,10 @@ void Executor::send_to_wait(const Request& request) {
 [[gnu::noinline]] void Executor::gate_replies() {
   const AwaitedPositions needs_of_reads = home_.locks.take_log_needs();
   std::optional<AwaitedPositions> needs_of_writes;
+  const Request* gated = nullptr;  // the last request that waits for all of its positions
   for (const Request& request : std::span(batch_, batch_size_)) {
+    if (gated != nullptr && request.spec == gated->spec && request.session == gated->session)
+      continue;
     const bool writes = request.spec != nullptr && may_have_written(*request.spec);
     if (request.spec == nullptr || (!writes && !needs_of_reads.any())) continue;
     // PING, say, shows nothing of what others have changed.
@@ -360,8 +363,9 @@ void Executor::send_to_wait(const Request& request) {
       needs_of_writes = needs_of_write(*request.spec, server_);
       needs_of_writes->raise(needs_of_reads);
     }
-    request.session->reply_needs.add_positions(writes ? *needs_of_writes : needs_of_reads,
-                                               home_.locks.take_awaits(request));
+    const Awaits awaits = home_.locks.take_awaits(request);
+    request.session->reply_needs.add_positions(writes ? *needs_of_writes : needs_of_reads, awaits);
+    if (awaits == kAwaitsBoth) gated = &request;
   }
 }
 

@@ -78,7 +78,7 @@ struct BusContext {
   bool is_down = true;
   bool is_loading = false;  // between the inputs Load and Start
   bool can_save = true;
-  int64_t save_ms = 0;  // the longest of the last few saves
+  int64_t save_ms = 0;          // the longest of the last few saves
   bool has_learned_ip = false;  // since the start
   int64_t next_tick_ms = 0;
 

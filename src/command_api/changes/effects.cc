@@ -212,17 +212,12 @@ void Effects::write_removed() {
 
 // -- commands
 
-void Effects::end_command(Context& cx, Args args) {
+void Effects::record_command(Context& cx, const Args& args) {
   if (has_map_ttl_) restart_ttls(cx);
   if (with_records_ && first_change_ < changes_.size()) write_changed(cx, args);
   if (has_map_ttl_) restart_unchanged(cx.keys);
   has_map_ttl_ = false;
   first_change_ = changes_.size();
-  written_.clear();
-  made_.reset();
-  whole_.reset();
-  in_command_ = false;
-  if (transaction_depth_ == 0) joins_ = false;
 }
 
 // The keys whose change is not written yet, each once. True: whole databases have changed, too.

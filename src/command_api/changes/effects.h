@@ -156,7 +156,14 @@ class Effects final : public MutationListener {
     in_command_ = true;
   }
   // Records the changes of a command, after its function has returned.
-  void end_command(Context& cx, Args args);
+  void end_command(Context& cx, const Args& args) {
+    if (has_map_ttl_ || first_change_ < changes_.size()) record_command(cx, args);
+    if (!written_.empty()) written_.clear();
+    made_.reset();
+    whole_.reset();
+    in_command_ = false;
+    if (transaction_depth_ == 0) joins_ = false;
+  }
   // The same after keys or members have expired between two commands.
   void end_expiry() {
     write_removed();
@@ -237,6 +244,7 @@ class Effects final : public MutationListener {
   void take_settings(const Shard& shard);
   Key keep(const Key& key);
   void note_whole(Change::Whole whole, int db = 0, int other_db = 0);
+  void record_command(Context& cx, const Args& args);
   bool collect_changed();
   void write_changed(Context& cx, const Args& args);
   void write_databases(Context& cx, Args args);
