@@ -14,7 +14,7 @@ from tests.harness import ROOT
 from tests.harness.programs import fetched
 
 SOURCES = pathlib.Path(ROOT, "redis-compat", "failover")
-FOLDER = pathlib.Path(ROOT, "build", "compat", "failover")
+FOLDER = pathlib.Path(ROOT, "build", "compat", "applications")
 PYTHON = str(FOLDER / "venv" / "bin" / "python")
 SMALL_JVM = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 JAVA = ["java", *SMALL_JVM, "-cp", "classes:jars/*"]

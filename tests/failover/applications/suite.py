@@ -3,7 +3,7 @@
 All chosen programs write at once, each through sentinel-port and through master-port. One that has a setting for
 retries runs with and without it. After each change of the master, all must write again while the old master is down.
 A scenario prints a table. It fails if an acknowledged write or job is lost, or if a rolling restart applies a
-library's write twice. The first run installs the programs' packages into build/compat/failover.
+library's write twice. The first run installs the programs' packages into build/compat/applications.
 """
 from __future__ import annotations
 
