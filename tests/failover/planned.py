@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import socket
 import threading
@@ -63,9 +64,9 @@ class Counter:
 
 
 @contextlib.contextmanager
-def counting(group: Group) -> Iterator[None]:
+def counting(group: Group, prefix: str = "") -> Iterator[None]:
     """During the block, two clients write through each member. Afterwards each has a reply for every increment."""
-    counters = [Counter(member, os.urandom(8).hex(), by_script) for member in group.members
+    counters = [Counter(member, prefix + os.urandom(8).hex(), by_script) for member in group.members
                 for by_script in (False, True)]
     with ThreadPoolExecutor(len(counters)) as pool:
         runs = [pool.submit(counter.run) for counter in counters]
@@ -135,6 +136,12 @@ def test_exact_counts(group: Group) -> None:
 def test_exact_counts_long(group: Group) -> None:
     """the same, twenty times"""
     change_under_load(group, rounds=20)
+
+
+def test_exact_counts_one_tag(group: Group) -> None:
+    """the counts are exact also if each member has 64 threads, and all keys have one hash tag"""
+    group.flags += ["--threads", 64]
+    change_under_load(group, rounds=1, load=functools.partial(counting, prefix="{tag}"))
 
 
 @long
