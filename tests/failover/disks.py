@@ -1,0 +1,86 @@
+"""A master whose disk hangs still answers on the bus. So it stays the master until its disk returns or it is killed."""
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Iterator
+
+from tests.harness import WAIT_SECONDS, Client, until
+from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member
+from tests.harness.preload import Disk, disk_switch
+
+
+def form_with_disks(group: Group, timeout_ms: int) -> dict[Member, Disk]:
+    """The key has an acknowledged value."""
+    disks = {}
+    for member in group.prepare(timeout_ms=timeout_ms):
+        os.mkdir(folder := f"{member.folder}.disk")
+        disks[member] = Disk(disk_switch(f"{folder}/fault"))
+        member.environment |= disks[member].switch.environment
+        member.start()
+    group.await_whole()
+    group.order("SET", "key", "acknowledged")
+    return disks
+
+
+@contextlib.contextmanager
+def hanging_write(disk: Disk, writer: Client) -> Iterator[None]:
+    """During the block the disk hangs in a write to the AOF, and the writer's SET has no reply."""
+    def hangs_in_aof() -> bool:
+        if not (call := disk.standing_call()):
+            return False
+        if call[0] == "pwrite" and ".log" in call[1]:
+            return True
+        disk.set_state(Disk.NEXT_STOPS)
+        return False
+
+    disk.set_state(Disk.NEXT_STOPS)
+    try:
+        writer.send_requests([["SET", "key", "late"]])
+        until("a write to the AOF hangs", hangs_in_aof)
+        yield
+    finally:
+        disk.set_state(Disk.FREE)
+
+
+def await_value(group: Group, value: bytes) -> None:
+    def has_value(member: Member) -> bool:
+        with contextlib.suppress(ConnectionError):
+            return bool(member.ask("GET", "key") == value)
+        return False
+
+    group.await_whole()
+    until(f"all members have {value!r}", lambda: all(map(has_value, group.members)))
+
+
+def test_hung_disk_returns(group: Group) -> None:
+    """a master whose disk hangs neither acknowledges a write nor hands over, and the group goes on when it returns"""
+    group.flags += ["--cluster-manual-failover-timeout", 1000]
+    disks = form_with_disks(group, PATIENT_MS)
+    master, replica = group.master(), group.replicas()[0]
+    is_acknowledged = False
+    with master.connect(WAIT_SECONDS) as writer, replica.connect_sentinel(WAIT_SECONDS) as sentinel:
+        with hanging_write(disks[master], writer):
+            assert not writer.has_input()
+            until("the handover begins", lambda: sentinel.call("SENTINEL", "FAILOVER", MASTER_NAME) == b"OK")
+            # It may have begun an election. The group then has no master for now.
+            until("the handover is given up",
+                  lambda: any("Manual failover timed out" in member.log() for member in group.members))
+        with contextlib.suppress(ConnectionError):
+            is_acknowledged = writer.read() == b"OK"
+    assert group.ask("GET", "key") in ([b"late"] if is_acknowledged else [b"acknowledged", b"late"])
+    group.order("SET", "key", "new")
+    await_value(group, b"new")
+
+
+def test_hung_disk_killed(group: Group) -> None:
+    """a kill replaces a master whose disk hangs, no acknowledged write is lost, and that member can return"""
+    disks = form_with_disks(group, BRISK_MS)
+    until("the group can lose its master", lambda: group.master().glance().get("failover_can_lose_one") == "1")
+    old = group.master()
+    with old.connect(WAIT_SECONDS) as writer, hanging_write(disks[old], writer):
+        old.kill()
+    assert group.ask("GET", "key") in (b"acknowledged", b"late")
+    group.order("SET", "key", "new")
+    old.start()
+    await_value(group, b"new")
