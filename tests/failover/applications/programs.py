@@ -46,6 +46,9 @@ QUEUES = {
     "celery": Program("python", [PYTHON, "celery_jobs.py"],
                       [PYTHON, "-m", "celery", "-A", "celery_jobs", "worker", "--concurrency", "2"],
                       has_retry_setting=True, pause_ms=500),
+    "celery-noack": Program("python", [PYTHON, "celery_noack_jobs.py"],
+                            [PYTHON, "-m", "celery", "-A", "celery_noack_jobs", "worker", "--concurrency", "2"],
+                            pause_ms=500),
     "bullmq": Program("node", ["node", "bullmq_jobs.mjs", "produce"], ["node", "bullmq_jobs.mjs", "work"],
                       pause_ms=250),
 }

@@ -104,7 +104,7 @@ class Trial:
         results = {application.key: application.result(self.applied_by(application))
                    for application in self.applications}
         for key, row in [("", Result._fields), *results.items()]:
-            print(f"{key:<32}", *(f"{value:>{len(field)}}" for field, value in zip(Result._fields, row)), sep="  ")
+            print(f"{key:<34}", *(f"{value:>{len(field)}}" for field, value in zip(Result._fields, row)), sep="  ")
         for application in self.applications:
             for error, count in application.errors().most_common():
                 print(f"{application.key}: {count} times {error}")
