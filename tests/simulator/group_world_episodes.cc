@@ -89,12 +89,16 @@ void GroupWorld::change_members() {
     listed_.erase(listed_.begin() + random_below(std::min(listed_.size(), concerned.size() - 1)));
     counts_.removals++;
   }
+  // The group changes only if a member that can lead gets the new option.
+  const bool keeps_leader = std::ranges::any_of(listed_, [this](size_t member) {
+    return is_ready(member) && !(*this)[member].settings.failover.only_votes;
+  });
   for (; !concerned.empty(); pass(random_below(kTimeoutMs / 3))) {
     const auto next = concerned.begin() + random_below(concerned.size());
     const size_t machine = *next;
     concerned.erase(next);
     const bool is_listed = std::ranges::count(listed_, machine) != 0;
-    if (!is_listed && chance(2)) continue;  // A member that goes need not be told.
+    if (!is_listed && chance(2) && keeps_leader) continue;  // A member that goes need not be told.
     say(machine, "It gets the new failover-peers");
     set_peers(machine);
     if (is_listed && !(*this)[machine].is_alive()) fates_[machine].starts_ms = now_ms();

@@ -34,6 +34,10 @@ TEST_CASE("failover group: no reply lacks an acknowledged write, and it recovers
     CHECK(count > 0);
 }
 
+TEST_CASE("failover group: a master that was removed while it was cut off gets no lease again") {
+  if (kHasFewSlots) run_groups(7809, 1);
+}
+
 TEST_CASE("failover group: a handover takes one election, even with slow disks") {
   GroupCounts counts;
   for (uint64_t seed = 1; seed <= (kHasFewSlots ? 40 : 1); seed++) {

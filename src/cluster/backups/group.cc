@@ -168,13 +168,18 @@ NodeIds cobnut_voters(const BusContext& bus) {
 bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
   const CopyState& copy = bus.copy;
   if (!copy.is_ruled || copy.roster == nullptr) return true;
-  const CopyList& list = copy.roster->lists.back();
   const auto vouches = [&](const NodeId& id) {
     const auto status = copy.statuses.find(id);
     return status != copy.statuses.end() && status->second.heard_ms >= since_ms &&
            status->second.message.promise <= copy.term;
   };
-  return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
+  const auto has_enough = [&](const CopyList& list) {
+    return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
+  };
+  // A member that has forgotten this master answers its pings without naming the successor. That
+  // may have been elected by the old list, while this master was changing to one without backups.
+  return bus.is_failover_group() ? std::ranges::all_of(copy.roster->lists, has_enough)
+                                 : has_enough(copy.roster->lists.back());
 }
 
 void send_backup_message(BusContext& bus, const NodeId& to, const BackupMessage& message) {
