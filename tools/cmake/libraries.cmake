@@ -27,6 +27,8 @@ cobnut_find_header(boost/context/detail/fcontext.hpp)
 cobnut_find_library(md)
 cobnut_find_header(sha1.h)
 cobnut_find_header(xxhash.h)
+cobnut_find_module(simdjson 3)
+add_compile_options(${module_simdjson_CFLAGS_OTHER})  # the layout of its classes depends on these
 cobnut_required(base_libraries server_libraries store_libraries)
 
 # ---- The server
@@ -36,8 +38,6 @@ cobnut_find_module(libuv)
 cobnut_find_module(libzstd 1.4)
 cobnut_find_module(openssl 3)
 cobnut_find_module(re2)
-cobnut_find_module(simdjson 3)
-add_compile_options(${module_simdjson_CFLAGS_OTHER})  # the layout of its classes depends on these
 cobnut_find_library(lzf)
 cobnut_find_header(lzf.h liblzf)
 cobnut_find_library(utf8proc)

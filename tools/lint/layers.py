@@ -43,7 +43,7 @@ LIBRARIES = [
     (r"sha1\.h", r"src/base/sha1\.cc", "base/sha1.h is for all"),
     (r"lzf\.h", r"src/rdb/.*", "only src/rdb compresses"),
     (r"zstd\.h|zdict\.h", r"src/compression/dictionary\.cc", "only compression/dictionary.cc knows zstd"),
-    (r"simdjson\.h", r"src/types/json/pack\.cc", "only types/json/pack.cc knows simdjson"),
+    (r"simdjson\.h", r"src/(types/json/pack|base/cell_equality)\.cc", "only two files know simdjson"),
     (r"re2/.*", r"src/types/json/path/patterns\.cc", "only types/json/path/patterns.cc knows RE2"),
     (r"libstemmer\.h", r"src/search/text/.*\.cc", "only search/text knows stems"),
     (r"utf8proc\.h", r"src/(search/text/.*|types/json/path/perl_classes)\.cc",
