@@ -276,10 +276,11 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus key_arrivals \
 	    browser browser_cluster browser_keys browser_health browser_health_phone
 
-# Each entry is a suite with its scenarios. The last ones are about the behaviour of 0.4.0, and need that release.
+# Each entry is a suite with its scenarios. The last ones are about the behaviour of one release.
 UPGRADES = "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" "maps origin_at_replicas" \
-  "search aggregations_beside_previous_release" "stores released_version_sqlite \
-  $(if $(filter 0.4.0,$(VERSION)),deleted_row_released_sqlite half_upgraded_postgres half_upgraded_mysql)"
+  "search aggregations_beside_previous_release" "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql \
+  $(if $(filter 0.4.0,$(VERSION)),deleted_row_released_sqlite,released_log_sqlite released_dump_sqlite released_fence_sqlite \
+  released_fence_postgres released_fence_mysql half_upgraded_related_postgres half_upgraded_related_mysql)"
 
 upgrades:       ## the scenarios that run the release VERSION=0.5.0, or 0.4.0, beside this server
 	@$(OLD_BINARY)

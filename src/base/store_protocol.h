@@ -1,7 +1,9 @@
 // The limits, texts and types that the server and cobnut-store must agree on.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -11,12 +13,28 @@ namespace cobnut {
 
 // The database sessions for the loads of all maps with one address, and for those of one map.
 constexpr size_t kLoadSessionsMax = 9, kLoadSessionsOfMapMax = 4;
+// If slow loads hold all of them, each further map may open one. Two maps can have 4 + 2.
+constexpr size_t load_sessions_of(size_t maps) {
+  return std::min(maps * kLoadSessionsOfMapMax, std::max(kLoadSessionsMax, maps + 4));
+}
 
 // How cobnut-store refuses an update of a row that does not exist. The quoted key stands between
 // these two texts. The server recognizes them, also in its log.
 constexpr char kMissingRowHead[] = "the row of the key ", kMissingRowTail[] = " no longer exists";
 
 constexpr char kAnyTable[] = "*";
+
+// What the catalog says about a column that holds a field of a hash, or the value of a string.
+struct CatalogColumn {
+  enum class Default : uint8_t { kNull, kConstant, kComputed };
+
+  std::string name;
+  bool is_linked = false;  // a foreign or unique key depends on its value
+  Default default_kind = Default::kNull;
+  std::string constant;     // spelled as a load would return it
+  bool is_decimal = false;  // `numeric` or `decimal`
+  int scale = -1;           // its digits after the point; -1: any number of them
+};
 
 // What the catalog of a database says about the table of a map. cobnut-store answers CATALOG with
 // it. The defaults stand for a table of which nothing is known.
@@ -28,6 +46,11 @@ struct TableCatalog {
   std::vector<std::string> reached = {kAnyTable};  // where a delete may change further rows
   // A time has two colons, so its column stands here three times.
   std::vector<std::string> key_parts;  // the names of the key columns
+  bool has_code = true;                // a write may run a trigger, a rule, a view or own SQL
+  // The tables that chains of foreign keys join to this one, sorted. It is among them itself only
+  // if it is part of such a key, or has a further unique key.
+  std::vector<std::string> related = {kAnyTable};
+  std::vector<CatalogColumn> columns;
 };
 
 // What `cobnut-store --report` tells `cobnut --check-config` about one map. Each line of its stderr
@@ -43,6 +66,7 @@ constexpr Bytes kServer = "server: ";       // the same for all addresses of one
 constexpr Bytes kLimit = "limit: ";
 // The parts of a TableCatalog.
 constexpr Bytes kDatabase = "catalog: ", kTable = "stored in: ", kReached = "reaches: ";
+constexpr Bytes kCode = "runs: ";  // only with `has_code`
 
 }  // namespace report_tag
 }  // namespace cobnut

@@ -52,6 +52,8 @@ std::string store_problem(const MapDefinition& map) {
   const std::string load_sql = store.loads() ? store.load_sql : "";
   if (!is_sql && !(store.table + load_sql + store.save_sql + store.delete_sql).empty())
     return "table, load, save and delete are only for postgres, mysql and sqlite";
+  if (!store.inserts && (!is_sql || !store.save_sql.empty()))
+    return "insert = false is only for postgres, mysql and sqlite, without a save of your own";
   if (store.kind == "http" && !store.columns.empty()) return "an HTTP store has no columns";
   if (store.kind != "http" && store.kind != "mysql" && !store.ca_file.empty())
     return "store-ca-file is only for http and mysql";

@@ -41,6 +41,7 @@ struct StoreSource {
   bool strips_prefix = false;
   StoreValueType value_type = StoreValueType::kString;
   StoreWrite write = StoreWrite::kNone;
+  bool inserts = true;   // else a write only updates a row that exists
   bool follows = false;  // the store reports its changes (docs/databases/follow.md)
   std::string follow_tables;
 

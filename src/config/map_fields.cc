@@ -381,6 +381,12 @@ constexpr MapField kMapFields[] = {
      .allowed = "utc or database",
      .doc = "The time zone in which MySQL runs SQL of your own.",
      .guarded = true},
+    {.name = "insert",
+     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.inserts); },
+     .text = [](const Map& map) { return std::string(map.store.inserts ? "yes" : "no"); },
+     .allowed = "yes or no",
+     .doc = "Whether a write may insert a row into a SQL table.",
+     .guarded = true},
 };
 
 }  // namespace

@@ -79,9 +79,14 @@ Outcome Call::perform_recorded(Function function) {
   Context cx = context();
   Effects* const effects = keys.effects();
   if (effects != nullptr) effects->begin_command(client_.id);
-  function(cx);
+  if (effects != nullptr && server_.write_guards.has(WriteGuard::kStores)) [[unlikely]] {
+    OldValues old = old_values_of(cx, request_.args);
+    function(cx);
+    note_store_changes(cx, request_.args, std::move(old));
+  } else {
+    function(cx);
+  }
   if (effects == nullptr) return Outcome::kRan;
-  if (server_.write_guards.has(WriteGuard::kStores)) note_store_changes(cx, request_.args);
   effects->end_command(cx, request_.args);
   if (effects->has_weaker_maps()) effects->note_touched(request_, awaits_of_keys(*effects));
   if (client_.tracks_reads && (request_.spec->flags & kReadonly))

@@ -89,6 +89,8 @@ constexpr MapMetric kMapMetrics[] = {
      "memory of the changes in the outbox"},
     {"outbox_set_aside", kGauge, of_store<&StoreStats::set_aside>,
      "dead-lettered writes, which wait for MAP.STORE RETRY or DROP"},
+    {"outbox_forced_merges", kCounter, of_store<&StoreStats::forced_merges>,
+     "changes that have lost their place in the order, because the outbox was full"},
     {"outbox_oldest_ms", kGauge, of_store<&StoreStats::oldest_ms>,
      "the age of the oldest write in the outbox that is not dead-lettered"},
     {"store_following", kGauge, of_follower<&FollowStats::has_stream>,

@@ -20,7 +20,7 @@ struct StoreStats {
   bool is_filling = false;  // MAP.LOAD
   std::string last_error;
   uint64_t loads = 0, rows_written = 0, rows_refused = 0, failures = 0;
-  uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0;
+  uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0, forced_merges = 0;
   uint64_t oldest_ms = 0;  // how long the store has lacked its oldest change that is not set aside
   uint64_t queries = 0, queries_us = 0, batches = 0, batches_us = 0;
   std::optional<FollowStats> follow;

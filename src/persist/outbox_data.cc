@@ -37,6 +37,7 @@ void OutboxData::clear(Effects* effects) {
     }
     shard->outbox.clear();
   }
+  server_.stores.outbox_clears.fetch_add(1);
 }
 
 bool OutboxData::empty() const {

@@ -168,6 +168,7 @@ StoreStats Stores::stats(const Store& store, MapNumber map) const {
   StoreStats stats = store.stats();
   stats.outbox_keys = count(outboxes_.loads[map].keys);
   stats.outbox_bytes = count(outboxes_.loads[map].bytes);
+  stats.forced_merges = store.forced_merges.load();
   stats.set_aside = count(outboxes_.loads[map].set_aside);
   return stats;
 }
@@ -210,11 +211,7 @@ bool Stores::awaits_fence() const {
          });
 }
 
-void Stores::note_number(uint64_t number) {
-  uint64_t last = last_number_.load();
-  while (last < number && !last_number_.compare_exchange_weak(last, number)) {
-  }
-}
+void Stores::note_number(uint64_t number) { raise_to(last_number_, number); }
 
 void Stores::note_filled_by(uint64_t script, const Store& store) {
   constexpr size_t kScriptsMax = 1000;

@@ -29,6 +29,20 @@ namespace cobnut {
 struct Server;
 struct TableCatalog;
 
+inline void raise_to(std::atomic<uint64_t>& most, uint64_t number) {
+  uint64_t last = most.load();
+  while (last < number && !most.compare_exchange_weak(last, number)) {
+  }
+}
+
+// The last changes of the maps that share a writer, by their numbers. They tell whether a change
+// may merge into an earlier step (src/store/WRITES.md). Any thread.
+struct ChangeMarks {
+  std::atomic<uint64_t> any{0};
+  std::atomic<uint64_t> of_code{0};     // one that may run a trigger, a rule, a view or own SQL
+  std::atomic<uint64_t> of_cascade{0};  // a delete that may change other rows
+};
+
 // Any thread. Only await_stop() waits. A thread that holds a shard does not call wake() (I2).
 class Store {
  public:
@@ -66,15 +80,19 @@ class Store {
   std::atomic<uint64_t> fenced_role_epoch{UINT64_MAX};
   // The writer has tried all changes up to this number at least once.
   std::atomic<uint64_t> tried_number{0};
-  // The first change that it has deferred: a delete that waits (O15), or a slow write.
-  std::atomic<uint64_t> first_deferred{UINT64_MAX};
-  // A delete urgently waits for writes of this map, so the next sweep ignores write-delay.
-  std::atomic<bool> is_awaited{false};
+  std::atomic<bool> is_awaited{false};  // A request waits for a step, which so ignores write-delay.
+  std::atomic<uint64_t> forced_merges{0};  // changes that a full outbox has merged out of order
+  std::shared_ptr<ChangeMarks> marks = std::make_shared<ChangeMarks>();  // fixed before it is used
 
   // What the writer has last read about its table; nullptr: nothing.
   std::shared_ptr<const TableCatalog> catalog() const;
   void set_catalog(TableCatalog catalog);
   std::atomic<bool> has_checks{true};  // as the catalog says
+  // As the catalogs of all maps of its writer say (store/map_relations.h).
+  std::atomic<bool> writes_run_code{source.is_sql()}, deletes_run_code{source.is_sql()};
+  std::atomic<bool> cascades{source.is_sql()};
+  std::atomic<bool> is_linked{
+      source.is_sql()};  // its rows may depend on other rows, or they on its
 
   bool is_full(const OutboxUsage& load) const {
     return load.bytes.load() >= queue_bytes.load() || load.keys.load() >= queue_keys.load();
@@ -137,6 +155,7 @@ class Stores {
   uint64_t first_role_epoch = 0;  // the role epoch at that start
   // Counts the writes that have succeeded after a failure. Each may unblock another failed write.
   std::atomic<uint64_t> recovered_writes{0};
+  std::atomic<uint64_t> outbox_clears{0};  // how often all outboxes were emptied at once
 
   // -- REQUIRES: all shards are held, or no loop runs
   // Opens the stores that these options add. An error: one cannot be opened, or a store with

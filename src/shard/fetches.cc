@@ -14,12 +14,14 @@ FetchPointer Fetches::find(Bytes key) const {
   return found == tables_->current.end() ? nullptr : found->second;
 }
 
-bool Fetches::is_taken_for_absent(Bytes key) const {
-  if (empty()) return false;
+const Fetch* Fetches::taken_for_absent(Bytes key) const {
+  if (empty()) return nullptr;
   const FetchPointer current = find(key);
+  if (current != nullptr && current->absent_for > 0) return current.get();
   const auto [begin, end] = tables_->outdated.equal_range(key);
-  return (current != nullptr && current->absent_for > 0) ||
-         std::any_of(begin, end, [](const auto& named) { return named.second->absent_for > 0; });
+  const auto taken =
+      std::find_if(begin, end, [](const auto& named) { return named.second->absent_for > 0; });
+  return taken == end ? nullptr : taken->second.get();
 }
 
 void Fetches::add(FetchPointer fetch) {

@@ -73,7 +73,8 @@ class Fetches final : private MutationListener {
 
   // Returns the key's fetch, or null. It never returns an outdated fetch.
   FetchPointer find(Bytes key) const;
-  bool is_taken_for_absent(Bytes key) const;
+  // Returns the answer by which a running request takes the key for absent, or null.
+  const Fetch* taken_for_absent(Bytes key) const;
   void add(FetchPointer fetch);  // adds a fetch, replacing the one that find() returns for its key
   void note_use(const FetchPointer& fetch);
   // Reports the key's new outbox entry, whose `change` is null if it has no value. A reload

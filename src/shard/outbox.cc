@@ -10,34 +10,21 @@ namespace {
 
 constexpr char kGivenUp[] = "the write was given up";
 
+size_t bytes_of(const OutboxStep& step) {
+  constexpr size_t kNodeBytes = 72;  // in the list and in the tree
+  return sizeof(step) + kNodeBytes + step.change->bytes();
+}
+
 }  // namespace
 
-void OutboxEntry::settle_tickets(uint64_t last_number, const std::string& error, bool is_refused) {
-  for (uint64_t* each : {&through.awaited_number, &through.built_number, &through.delete_number}) {
-    if (*each <= last_number) *each = 0;
-  }
-  if (error.empty()) through.is_in_doubt = false;
+void OutboxEntry::settle_tickets(uint64_t last_number, const WriteTicket::Outcome& how) {
+  if (awaited_number <= last_number) awaited_number = 0;
   std::erase_if(tickets, [&](const TicketPointer& ticket) {
     if (ticket->number > last_number) return false;
-    ticket->error = error;
-    ticket->is_refused = is_refused;
+    ticket->outcome = how;
     ticket->fire();
     return true;
   });
-}
-
-bool OutboxEntry::give_up(uint64_t last_number, const std::string& cause) {
-  if (through.built_number > last_number) last_number = number;
-  settle_tickets(last_number, cause, !through.is_in_doubt);
-  if (last_number == number) return true;
-  through.is_in_doubt = false;  // the later changes were never sent
-  return false;
-}
-
-std::pair<uint64_t, std::shared_ptr<const RowChange>> OutboxEntry::next_write() const {
-  if (through.delete_number == 0 || through.delete_number == number) return {number, change};
-  return {through.delete_number,
-          std::make_shared<const RowChange>(RowChange{RowChange::Kind::kDelete})};
 }
 
 void Outbox::count_in(AllOutboxes& all, uint32_t shard) {
@@ -71,14 +58,61 @@ TicketPointer Outbox::ticket(const Key& key) {
   TicketPointer ticket = entry.tickets.emplace_back(std::make_shared<WriteTicket>());
   ticket->key = key.bytes;
   ticket->number = entry.number;
-  if (entry.answer != OutboxEntry::Answer::kNone)
-    entry.settle_tickets(entry.number, entry.refusal,
-                         !entry.refusal.empty() && !entry.through.is_in_doubt);
+  if (entry.answer != OutboxEntry::Answer::kNone) entry.settle_tickets(entry.number, entry.outcome);
   return ticket;
 }
 
-void Outbox::note_doubt(Bytes key) {
-  if (OutboxEntry* const entry = look_up(key)) entry->through.is_in_doubt = true;
+const Outbox::Placed* Outbox::find_step(uint64_t order) const {
+  const auto found = steps().find(order);
+  return found == steps().end() ? nullptr : &found->second;
+}
+
+void Outbox::append_step(Bytes key, uint64_t previous, OutboxStep step) {
+  Tables& tables = tables_.write();
+  const Entries::iterator named = tables.index.at(key);
+  OutboxEntry& entry = named->second;
+  const Share before = share_of(*named);
+  remove_steps_after(entry, step.order);
+  const bool merges =
+      !entry.steps.empty() && entry.steps.back().order == step.order &&
+      (entry.steps.size() == 1 || std::prev(entry.steps.end(), 2)->order <= previous);
+  entry.step_bytes += bytes_of(step);
+  if (merges) {
+    entry.step_bytes -= bytes_of(entry.steps.back());
+    entry.steps.back() = std::move(step);
+  } else {
+    remove_steps_after(entry, previous);
+    if (step.order > newest_order_.load()) newest_order_.store(step.order);
+    const auto at = entry.steps.insert(entry.steps.end(), std::move(step));
+    tables.steps.emplace_hint(tables.steps.end(), at->order, Placed{named, at});
+  }
+  count(before, share_of(*named));
+}
+
+void Outbox::set_change(uint64_t order, RowChange change) {
+  const auto [named, step] = steps().at(order);
+  const Share before = share_of(*named);
+  named->second.step_bytes += change.bytes() - step->change->bytes();
+  step->change = std::make_shared<const RowChange>(std::move(change));
+  count(before, share_of(*named));
+}
+
+void Outbox::remove_step(uint64_t order) {
+  const auto [named, step] = steps().at(order);
+  const Share before = share_of(*named);
+  unlink(named->second, step);
+  count(before, share_of(*named));
+}
+
+void Outbox::remove_steps_after(OutboxEntry& entry, uint64_t order) {
+  while (!entry.steps.empty() && entry.steps.back().order > order)
+    unlink(entry, std::prev(entry.steps.end()));
+}
+
+void Outbox::unlink(OutboxEntry& entry, std::list<OutboxStep>::iterator step) {
+  entry.step_bytes -= bytes_of(*step);
+  tables_.write().steps.erase(step->order);
+  entry.steps.erase(step);
 }
 
 std::pair<Outbox::Entries::iterator, bool> Outbox::find_or_add(const Key& key) {
@@ -93,24 +127,26 @@ std::pair<Outbox::Entries::iterator, bool> Outbox::find_or_add(const Key& key) {
 
 Outbox::Share Outbox::share_of(const Entries::value_type& named) {
   const auto& [key, entry] = named;
-  const size_t value_bytes = entry.change ? entry.change->bytes() : 0;
-  return {entry.map, 1, static_cast<int64_t>(sizeof(named) + key.size() + value_bytes),
+  const bool is_shared = !entry.steps.empty() && entry.steps.back().change == entry.change;
+  const size_t value_bytes = entry.change && !is_shared ? entry.change->bytes() : 0;
+  return {entry.map, 1, std::ssize(entry.steps),
+          static_cast<int64_t>(sizeof(named) + key.size() + value_bytes + entry.step_bytes),
           !entry.set_aside.empty()};
 }
 
 // Adds before it subtracts, so that no other thread sees totals of 0 while entries exist.
 void Outbox::count(const Share& before, const Share& after) {
   bytes_ += static_cast<size_t>(after.bytes - before.bytes);
-  const auto add = [this](const Share& share, int64_t sign) {
-    if (share.keys == 0) return;
-    OutboxUsage& load = all_->loads[share.map];
-    load.keys.fetch_add(sign);
-    load.bytes.fetch_add(sign * share.bytes);
-    if (share.set_aside != 0) load.set_aside.fetch_add(sign);
-  };
   if (all_ == nullptr) return;
-  add(after, 1);
-  add(before, -1);
+  const auto add = [&](std::atomic<int64_t> OutboxUsage::*total, int64_t Share::*part) {
+    if (before.map == after.map && before.*part == after.*part) return;
+    if (after.*part != 0) (all_->loads[after.map].*total).fetch_add(after.*part);
+    if (before.*part != 0) (all_->loads[before.map].*total).fetch_sub(before.*part);
+  };
+  add(&OutboxUsage::keys, &Share::keys);
+  add(&OutboxUsage::steps, &Share::steps);
+  add(&OutboxUsage::bytes, &Share::bytes);
+  add(&OutboxUsage::set_aside, &Share::set_aside);
 }
 
 std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {
@@ -127,8 +163,9 @@ void Outbox::erase(Bytes key) {
   const auto found = tables.index.find(key);
   if (found == tables.index.end()) return;
   const Entries::iterator at = found->second;
-  at->second.settle_tickets(UINT64_MAX, kGivenUp);
+  at->second.settle_tickets(UINT64_MAX, {kGivenUp});
   count(share_of(*at), {});
+  remove_steps_after(at->second, 0);
   tables.index.erase(found);
   tables.entries.erase(at);
   if (empty()) set_filled(false);
@@ -138,10 +175,11 @@ void Outbox::clear() {
   if (!is_filled_) return;
   Tables& tables = tables_.write();
   for (auto& named : tables.entries) {
-    named.second.settle_tickets(UINT64_MAX, kGivenUp);
+    named.second.settle_tickets(UINT64_MAX, {kGivenUp});
     count(share_of(named), {});
   }
   tables.index.clear();
+  tables.steps.clear();
   tables.entries.clear();
   set_filled(false);
   ASSERT_EQ(bytes_, size_t{0});  // O12: nothing of it is still counted

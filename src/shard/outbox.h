@@ -1,9 +1,10 @@
 // The outbox holds the changes of one shard that are not yet written to their stores (the databases
-// behind maps). It has one entry for each such key. A later change replaces the entry, so many
-// changes become one write. An entry owns a copy of its value, so eviction, expiry and FLUSHALL can
-// ignore the outbox. src/store/README.md has the rules.
+// behind maps). It has one entry for each such key. An entry has the sum of the key's changes, from
+// which clients read, and the steps in which the store gets them. Most changes merge into the last
+// step, so many become one write. An entry owns a copy of its value, so eviction, expiry and
+// FLUSHALL can ignore the outbox. src/store/README.md has the rules.
 //
-// Cost: about 600 bytes for each entry, plus its key and value. Owner: the thread that holds the
+// Cost: about 700 bytes for each entry, plus its key and value. Owner: the thread that holds the
 // shard.
 #pragma once
 
@@ -11,6 +12,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,11 +32,13 @@ namespace cobnut {
 struct WriteTicket : Signal {
   std::string key;
   uint64_t number = 0;  // sequence number of the awaited change
-  // -- The next two fields are written before the ticket fires.
-  std::string error;  // why the write failed, or empty if the store has accepted it
-  // Whether the change is certainly not in the store. After any other error, the outcome is unknown
-  // (O14).
-  bool is_refused = false;
+  struct Outcome {
+    std::string error;  // why the write failed, or empty if the store has accepted it
+    // Whether the change is certainly not in the store. After any other error, the outcome is
+    // unknown (O14).
+    bool is_refused = false;
+    bool has_lost_basis = false;  // it was refused only for the value that it has built on (O19)
+  } outcome;                      // It is written before the ticket fires.
 
   // Until this monotonic time, the next write in the same client's pipeline must not be sent before
   // this one.
@@ -43,19 +47,41 @@ struct WriteTicket : Signal {
 };
 using TicketPointer = std::shared_ptr<WriteTicket>;
 
-// Tracks the write-through changes that were merged into one outbox entry (O13). Each number is the
-// sequence number of the last unanswered change of its kind, or 0 if there is none.
-struct ThroughState {
-  // The last change that did not bypass the key's queue of waiting requests. Only such a change
-  // makes other requests wait, so that scripts cannot starve them.
-  uint64_t awaited_number = 0;
-  // The last change that is not a plain SET, and so may build on the changes before it. If the
-  // writer gives up one of those, this one fails with it.
-  uint64_t built_number = 0;
-  uint64_t delete_number = 0;  // the last change whose request left the key deleted
-  bool is_in_doubt = false;    // whether a write attempt had an unknown outcome (O14)
-  TicketPointer after;         // ticket of the previous write in the same client's pipeline
+// One write to a store: one change of a key, or several that have merged. src/store/WRITES.md says
+// when changes merge, and which steps wait for which.
+struct OutboxStep {
+  enum class Kind : uint8_t {
+    kPlain,       // updates a row, and no column of a foreign or unique key
+    kStructural,  // any other write
+    kDelete,
+    kUnordered,  // a write of version 0.5.0 or older, which goes before all other steps
+  };
+  // These three are sequence numbers of changes. All keys share one counter.
+  uint64_t order = 0;   // its place among all steps
+  uint64_t number = 0;  // its last change
+  uint64_t id = 0;      // its first change, which names the step even if it moves to a later place
+  std::shared_ptr<const RowChange> change;  // names only the parts that this step writes
+  Kind kind = Kind::kPlain;
+
+  // -- The remaining fields are local to this process: they are neither persisted nor replicated.
+  bool is_under_way = false;
+  bool is_in_doubt = false;  // an attempt may have stored it (O14)
+  bool is_refused = false;   // the next change of its key takes it along
+  bool is_held = false;      // it has been refused, so later deletes may overtake it (O15)
+  bool builds = false;       // a write-through that fails with the step before it (O13)
+  bool is_lone_set = false;  // a write-through whose request only overwrites this key
+  bool is_followed = false;  // another change lies between its place and its last change
+  uint64_t request = 0;      // the first change of the request or batch that has made it
+  int64_t since_ms = 0, deleted_ms = 0;  // monotonic times: its first change, and its DEL
+  TicketPointer after;                   // the previous write in its client's pipeline
+
+  bool is_delete() const { return change->kind == RowChange::Kind::kDelete; }
 };
+
+// Why a write is set aside if another writer has changed what it has built on (O19). This string is
+// part of the AOF format.
+constexpr Bytes kRowHasChanged =
+    "another writer has changed the value that this write has built on";
 
 // The reasons why an entry may be older than its row in the store (rule O9). These strings are
 // part of the AOF format.
@@ -70,43 +96,26 @@ constexpr Bytes kReplaced = "another server may have written since, and its row 
 constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, kReplaced};
 }  // namespace outdated
 
-// The record of failed attempts to write one entry (store/retry_rules.h). Times are monotonic.
-struct RetryState {
-  uint32_t failures = 0;
-  int64_t first_ms = 0;
-  int64_t retry_ms = 0;  // time of the next retry, or 0 if none is planned
-  // Number of the writer's pass over the outboxes (its sweep) in which the first attempt failed.
-  uint64_t first_sweep = 0;
-  uint64_t recovered_writes = 0;  // value of Stores::recovered_writes before the last attempt
-  // How long the last attempt ran before it was cut off, or 0 if it was not cut off.
-  int64_t slow_ms = 0;
-};
-
 struct OutboxEntry {
   uint64_t number = 0;  // Sequence number of the key's last change. All keys share one counter.
-  // The change to write. Null for a write-through change of a previous master or process, which was
-  // recorded without its value.
+  // All unsent changes as one. Null for a write-through change of a previous master or process,
+  // which was recorded without its value.
   std::shared_ptr<const RowChange> change;
   bool is_through = false;
   // Why the entry is held back until an operator acts, or empty if it is not.
   std::string set_aside;
+  std::list<OutboxStep> steps;  // Only Outbox adds and removes them, or replaces their changes.
 
   // -- The remaining fields are local to this process: they are neither persisted nor replicated.
   Position position = 0;
   MapNumber map = kNoMap;  // the map whose store gets this entry, or kNoMap if there is none
-  // Sort key for sending: the sequence number of the key's first unsent change, or of its deletion.
-  uint64_t order = 0;
-  int64_t since_ms = 0;  // monotonic time of the key's oldest change that is not in the store
-  // Sequence number of the first change in the batch or transaction that made this key dirty. The
-  // writer uses it to take a batch's entries in the same sweep. A deletion keeps the number, so
-  // that no key can miss every sweep.
-  uint64_t since_number = 0;
-  // Lower bound for the sequence numbers of the key's unsent writes (O15). A delete keeps the
-  // number of the write that it replaces. 0 means that only a delete is unsent.
-  uint64_t first_write = 0;
+  int64_t since_ms = 0;    // monotonic time of the key's oldest change that is not in the store
+  size_t step_bytes = 0;
   std::vector<TicketPointer> tickets;
-  ThroughState through;
-  RetryState retry_state;
+  // The last unanswered write-through that did not bypass the key's queue of waiting requests. Only
+  // such a change makes other requests wait, so that scripts cannot starve them.
+  uint64_t awaited_number = 0;
+  bool is_delayed = false;  // the last attempt to write its first step has failed
   // Whether the store has filled in default values that the key in memory lacks.
   bool lacks_defaults = false;
   // Whether the row in the store may be newer than this entry, in the parts that no client has
@@ -115,26 +124,20 @@ struct OutboxEntry {
   // The store's answer to change `number`. It is kept here until the entry may be modified, which
   // is not allowed while writes are paused.
   enum class Answer : uint8_t { kNone, kStored, kRefused } answer = Answer::kNone;
-  std::string refusal;
+  WriteTicket::Outcome outcome;  // what its tickets get then
 
-  bool is_delete() const { return change && change->kind == RowChange::Kind::kDelete; }
+  // False: the entry has its answer, or comes from records that name no steps.
+  bool has_steps() const { return !steps.empty() && steps.back().number == number; }
   bool is_outdated() const {
     return !set_aside.empty() && std::ranges::count(outdated::kAll, set_aside) > 0;
   }
-  // Fires the tickets of all changes up to `last_number`. An empty `error` means that the store has
-  // accepted them.
-  void settle_tickets(uint64_t last_number, const std::string& error, bool is_refused = false);
-  // Fails the changes up to `last_number`, and any later ones that may depend on them. Returns
-  // false if later changes remain to be sent.
-  bool give_up(uint64_t last_number, const std::string& cause);
-  // Returns the sequence number and the change to send next. A write-through delete is sent
-  // separately, even if a script has written the key since.
-  std::pair<uint64_t, std::shared_ptr<const RowChange>> next_write() const;
+  // Fires the tickets of all changes up to `last_number`.
+  void settle_tickets(uint64_t last_number, const WriteTicket::Outcome& how);
 };
 
 // The totals of one map's entries in the outboxes of all shards. Any thread may use them.
 struct alignas(64) OutboxUsage {
-  std::atomic<int64_t> keys{0}, bytes{0};
+  std::atomic<int64_t> keys{0}, steps{0}, bytes{0};
   std::atomic<int64_t> set_aside{0};  // number of those keys that are held back for an operator
 };
 struct AllOutboxes {
@@ -173,9 +176,20 @@ class Outbox {
   }
   // Returns the ticket for the key's last change. REQUIRES: the key has an entry.
   TicketPointer ticket(const Key& key);
-  // Records that an attempt to write the key had an unknown outcome. Does nothing if the entry is
-  // gone.
-  void note_doubt(Bytes key);
+
+  // The steps of all entries, by their order.
+  struct Placed {
+    Entries::iterator named;
+    std::list<OutboxStep>::iterator step;
+  };
+  const std::map<uint64_t, Placed>& steps() const { return tables_.read().steps; }
+  const Placed* find_step(uint64_t order) const;
+  uint64_t newest_order() const { return newest_order_.load(); }  // Any thread may call it.
+  // Removes the key's steps after the order `previous`, and adds this one.
+  // REQUIRES: the key has an entry, and no other key has a step of this order.
+  void append_step(Bytes key, uint64_t previous, OutboxStep step);
+  void set_change(uint64_t order, RowChange change);
+  void remove_step(uint64_t order);
 
   // Returns the keys in `slot` that have an entry. It scans all entries of the outbox.
   std::vector<Bytes> keys_in_slot(uint32_t slot) const;
@@ -186,7 +200,7 @@ class Outbox {
     const auto [at, is_new] = find_or_add(key);
     const Share before = is_new ? Share{} : share_of(*at);
     change(at->second);
-    if (at->second.change == nullptr) at->second.through = {};
+    if (at->second.change == nullptr) remove_steps_after(at->second, 0);
     count(before, share_of(*at));
   }
   // erase() and clear() fail the pending tickets of the entries that they remove.
@@ -202,23 +216,27 @@ class Outbox {
     // A hash index of `entries`. The writer visits entries in the order of their changes, so a tree
     // lookup would miss the CPU cache at each level.
     std::unordered_map<Bytes, Entries::iterator, KeyedHash> index;
+    std::map<uint64_t, Placed> steps;
     KeyQueues queues;
   };
   // The contribution of one entry to its map's OutboxUsage.
   struct Share {
     MapNumber map = kNoMap;
-    int64_t keys = 0, bytes = 0, set_aside = 0;
+    int64_t keys = 0, steps = 0, bytes = 0, set_aside = 0;
   };
   void set_filled(bool is_filled);
   OutboxEntry* look_up(Bytes key) const;
   // Returns the key's entry, and whether it was newly created.
   std::pair<Entries::iterator, bool> find_or_add(const Key& key);
+  void remove_steps_after(OutboxEntry& entry, uint64_t order);
+  void unlink(OutboxEntry& entry, std::list<OutboxStep>::iterator step);
   static Share share_of(const Entries::value_type& named);
   void count(const Share& before, const Share& after);
 
   size_t bytes_ = 0;
   Lazy<Tables> tables_;
   AllOutboxes* all_ = nullptr;
+  std::atomic<uint64_t> newest_order_{0};
   uint32_t shard_ = 0;
   bool is_filled_ = false;  // whether the outbox has an entry, or expect_entry() has announced one
 };

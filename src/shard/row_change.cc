@@ -4,6 +4,11 @@
 
 namespace cobnut {
 
+const RowChange::Basis* RowChange::basis_of(Bytes field) const {
+  const auto found = std::ranges::find(bases, field, &Basis::field);
+  return found == bases.end() ? nullptr : &*found;
+}
+
 bool RowChange::has_whole_value() const {
   return kind != Kind::kPut || scope == Scope::kWhole || scope == Scope::kReplace ||
          (row.kind == StoreRow::Kind::kString && !fields.empty());
@@ -30,6 +35,9 @@ StoreRow RowChange::laid_over(const StoreRow& stored) const {
   const auto add = [&](Bytes field, Bytes value) {
     laid.texts.emplace_back(field);
     laid.texts.emplace_back(value);
+    const auto& expiries_ms = (fields.contains(field) ? row : stored).field_expiries_ms;
+    if (const auto own_ttl = expiries_ms.find(std::string(field)); own_ttl != expiries_ms.end())
+      laid.field_expiries_ms.insert(*own_ttl);
   };
   for (size_t i = 0; i < stored.texts.size(); i += 2) {
     if (!fields.contains(stored.texts[i])) {
@@ -56,6 +64,7 @@ void RowChange::forget_parts_up_to(uint64_t number) {
   if (expiry_number <= number) expiry_number = 0;
   if (insert_number <= number) insert_number = 0;
   std::erase_if(fields, [number](const auto& field) { return field.second <= number; });
+  std::erase_if(bases, [this](const Basis& basis) { return !fields.contains(basis.field); });
 }
 
 void RowChange::follow(const RowChange& unsent) {
@@ -66,7 +75,18 @@ void RowChange::follow(const RowChange& unsent) {
       (scope == Scope::kCreate && unsent.changes_expiry() && unsent.row.expiry_ms != kNoExpiry);
   if (has_row_ended) {
     scope = Scope::kReplace;
+    bases.clear();
     return;
+  }
+  // A value that builds on one that a client has set does not depend on the row.
+  std::erase_if(bases, [&](const Basis& basis) {
+    return unsent.basis_of(basis.field) == nullptr &&
+           (unsent.has_whole_value() || unsent.fields.contains(basis.field));
+  });
+  for (const Basis& earlier : unsent.bases) {
+    const auto own = std::ranges::find(bases, earlier.field, &Basis::field);
+    if (own != bases.end()) *own = {earlier.field, earlier.old, earlier.is_sum && own->is_sum};
+    if (!fields.contains(earlier.field)) bases.push_back(earlier);
   }
   if (scope == Scope::kPatch || unsent.scope == Scope::kReplace || unsent.scope == Scope::kWhole) {
     scope = unsent.scope;
@@ -80,6 +100,7 @@ size_t RowChange::bytes() const {
   constexpr size_t kFieldBytes = 80;  // a node of the tree, with a short name
   size_t bytes = sizeof(RowChange) + row.bytes();
   for (const auto& field : fields) bytes += kFieldBytes + field.first.size();
+  for (const Basis& basis : bases) bytes += sizeof(Basis) + (basis.old ? basis.old->size() : 0);
   return bytes;
 }
 

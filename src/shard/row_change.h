@@ -9,7 +9,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "shard/store_row.h"
 
@@ -46,6 +48,15 @@ struct RowChange {
   // loaded row, which must still exist (O16).
   uint64_t insert_number = UINT64_MAX;
 
+  // The value that a field had before a change that has built on it (O19).
+  struct Basis {
+    std::string field;
+    std::optional<std::string> old;  // nothing: the field was absent
+    bool is_sum = false;             // only increments have changed it since
+  };
+  std::vector<Basis> bases;
+
+  const Basis* basis_of(Bytes field) const;
   bool needs_row() const { return insert_number == 0; }
   bool has_whole_value() const;  // returns whether the change replaces all of the old value
   // Returns whether the key shows any data of the store's row that no client has changed, even if

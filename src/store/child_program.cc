@@ -25,7 +25,8 @@ constexpr size_t kToldLineBytesMax = 4096;
 
 }  // namespace
 
-std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key_prefix) {
+std::vector<std::string> setting_words(const StoreSource& source, int64_t timeout_ms,
+                                       Bytes key_prefix) {
   const Bytes read_only = source.write == StoreWrite::kNone ? "yes" : "no";
   const Bytes follows = source.follows ? "yes" : "";
   const Bytes zone = source.sql_time_zone == SqlTimeZone::kDatabase ? "database" : "";
@@ -45,7 +46,12 @@ std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key
                         "follow",        follows,
                         "follow-tables", source.follow_tables,
                         "sql-time-zone", zone};
-  return encode_request(argv);
+  return {std::begin(argv), std::end(argv)};
+}
+
+std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key_prefix) {
+  const std::vector<std::string> words = setting_words(source, timeout_ms, key_prefix);
+  return encode_request(std::vector<Bytes>(words.begin(), words.end()));
 }
 
 Error system_error(const std::string& what, int error) {

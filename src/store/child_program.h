@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "config/map_definition.h"
@@ -19,6 +20,8 @@ constexpr int64_t kDriverLeastMs = 10'000;
 
 // A RESP array of names and values.
 std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key_prefix);
+std::vector<std::string> setting_words(const StoreSource& source, int64_t timeout_ms,
+                                       Bytes key_prefix);
 
 struct ChildProcess {
   pid_t pid;

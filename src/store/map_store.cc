@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "store/follow/store_follower.h"
 #include "store/store_loader.h"
 #include "store/store_writer.h"
@@ -26,12 +27,15 @@ class MapStore final : public Store {
 
   Status start() {
     Status started = Ok{};
-    if (writes()) started = context_.writer_thread.start("store-writer", [this] { writer_.run(); });
-    if (source.follows && started.ok()) started = follower_.prepare();
+    if (source.follows) started = follower_.prepare();
     if (source.follows && started.ok())
       started = context_.follower_thread.start("store-follower", [this] { follower_.run(); });
     for (size_t i = 0; i < StoreLoader::kThreads && source.loads() && started.ok(); i++)
       started = context_.loader_threads.start("store-loader", [this, i] { loader_.run(i); });
+    if (!writes() || !started.ok()) return started;
+    writer_ = StoreWriter::of(context_.server, source);
+    started = writer_->start();
+    if (started.ok()) written_ = writer_->add_map(context_, [this] { loader_.wake(); });
     return started;
   }
 
@@ -41,7 +45,7 @@ class MapStore final : public Store {
   }
   void wake() override {
     loader_.wake();
-    if (writes()) writer_.wake();
+    if (written_ != nullptr) writer_->wake();
   }
   std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }
   std::string write_outage() const override { return context_.health.outage(StoreHealth::kWrites); }
@@ -56,33 +60,41 @@ class MapStore final : public Store {
   size_t column_count() const override { return context_.columns.count(); }
   void note_outdated(Bytes key) override { follower_.note_outdated(key); }
   bool begin_fill() override { return loader_.begin_fill(); }
-  void retry() override { writer_.retry(); }
+  void retry() override {
+    if (written_ != nullptr) written_->retries.store(true);
+    if (written_ != nullptr) writer_->wake();
+  }
   SignalPointer sync() override { return follower_.sync(); }
   void note_filled(Bytes key) override { follower_.note_arrival(key); }
   StoreStats stats() const override {
     StoreStats stats = context_.health.stats();
     stats.is_filling = loader_.is_filling();
-    stats.oldest_ms = static_cast<uint64_t>(writer_.oldest_wait_ms());
+    const int64_t since_ms = written_ != nullptr ? written_->oldest_ms.load() : INT64_MAX;
+    stats.oldest_ms = static_cast<uint64_t>(std::max<int64_t>(monotonic_clock_ms() - since_ms, 0));
     if (source.follows) stats.follow = follower_.stats();
     return stats;
   }
   void stop() override {
-    context_.stops.store(true);
+    if (!context_.stops.exchange(true) && written_ != nullptr) writer_->note_stop();
     for (Worker* worker : workers_) worker->request_stop();
     follower_.wake();  // It sleeps in poll().
   }
-  bool has_stopped() const override { return std::ranges::none_of(workers_, &Worker::is_running); }
+  bool has_stopped() const override {
+    return std::ranges::none_of(workers_, &Worker::is_running) &&
+           (written_ == nullptr || written_->left.is_closed());
+  }
   void await_stop() override {
     for (Worker* worker : workers_) worker->stop();
+    while (!has_stopped()) written_->left.wait();
   }
 
  private:
   StoreContext context_;
   StoreLoader loader_{context_};
-  StoreWriter writer_{context_, [this] { loader_.wake(); }};
+  std::shared_ptr<StoreWriter> writer_;
+  std::shared_ptr<MapWriter> written_;  // nullptr: the map does not write
   StoreFollower follower_{context_};
-  const std::array<Worker*, 3> workers_{&context_.writer_thread, &context_.follower_thread,
-                                        &context_.loader_threads};
+  const std::array<Worker*, 2> workers_{&context_.follower_thread, &context_.loader_threads};
 };
 
 }  // namespace

@@ -9,37 +9,43 @@ namespace {
 
 constexpr uint32_t kFailuresOfKey = 3;    // a single failure may be chance
 constexpr int64_t kPassingMostMs = 5000;  // between two tries, while the cause may pass by itself
-constexpr int64_t kOthersPollMs = 20;     // grows with each try that waits for another map
 constexpr int64_t kPatientLockMs = 100, kHastyLockMs = 1;
 
 }  // namespace
 
 RetryDecision decide_retry(RetryState retry_state, const WriteAttempt& attempt) {
   using Kind = StoreFailure::Kind;
-  const bool is_first = retry_state.failures++ == 0;
-  if (is_first) {
+  if (retry_state.failures++ == 0) {
     retry_state.first_ms = attempt.now_ms;
-    retry_state.first_sweep = attempt.sweep;
+    retry_state.first_period = attempt.period;
   }
-  const bool may_recover = attempt.has_new_columns ||
-                           (is_first ? !attempt.was_last_pending
-                                     : retry_state.recovered_writes != attempt.recovered_writes);
-  retry_state.recovered_writes = attempt.recovered_writes;
-  const bool is_key_specific = attempt.passed_sweep >= retry_state.first_sweep;
+  const bool is_key_specific = attempt.passed_period >= retry_state.first_period;
+  const bool is_parked = attempt.kind == Kind::kFailed && retry_state.failures >= kFailuresOfKey;
+  const bool gives_up = is_parked && (is_key_specific || attempt.is_through);
   const int64_t back_off = back_off_ms(retry_state.failures);
-  if (attempt.kind == Kind::kRefused) {
-    // A constraint may hold once the other writes are there.
-    const bool gives_up = (!may_recover && attempt.others_have_tried) ||
-                          attempt.now_ms - retry_state.first_ms >= attempt.grace_ms;
-    const int64_t pause_ms = may_recover ? 0 : kOthersPollMs * retry_state.failures;
-    retry_state.retry_ms = gives_up ? 0 : attempt.now_ms + pause_ms;
-    return {true, gives_up, retry_state};
-  }
-  const bool gives_up = attempt.kind == Kind::kFailed && retry_state.failures >= kFailuresOfKey &&
-                        (is_key_specific || attempt.is_through);
   retry_state.retry_ms =
       attempt.now_ms + (gives_up ? back_off : std::min(back_off, kPassingMostMs));
-  return {is_key_specific || attempt.kind == Kind::kTryAgain, gives_up, retry_state};
+  return {is_key_specific || attempt.kind == Kind::kTryAgain, is_parked, gives_up, retry_state};
+}
+
+int64_t pause_after(const StoreFailure& failure, bool is_key_specific, uint32_t& failed_batches) {
+  constexpr uint32_t kFailedBatchesMax = 16;
+  constexpr int64_t kPauseMs = 100, kSlowDownMostMs = 1000;
+  if (failure.kind != StoreFailure::Kind::kSlowDown)
+    return !is_key_specific && ++failed_batches >= kFailedBatchesMax ? kPauseMs : 0;
+  const int64_t own_ms = std::min(back_off_ms(++failed_batches), kSlowDownMostMs);
+  return failure.wait_ms > 0 ? failure.wait_ms : own_ms;
+}
+
+bool leaves_doubt(const StoreSource& source, const StoreFailure& failure, size_t writes) {
+  using Kind = StoreFailure::Kind;
+  if (failure.ends_session()) return !failure.is_unstored;
+  if (source.is_sql()) return false;  // the transaction was rolled back
+  // An own program may have taken the writes before the one that has failed, as store.h does.
+  if (source.kind != "http") return writes > 1;
+  // A service, or a proxy before it, may answer 5xx or a redirect after the write.
+  return failure.kind != Kind::kRefused && failure.kind != Kind::kTryAgain &&
+         !failure.cause.starts_with("HTTP 4");
 }
 
 // The half after a failed batch probably has the bad key, so the first success doubles nothing.

@@ -6,35 +6,48 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "shard/outbox.h"
+#include "config/map_definition.h"
 #include "store/store_failure.h"
 
 namespace cobnut::store {
 
-// What the writer knows when one write has failed by itself.
+// The record of the failed attempts to write one unit.
+struct RetryState {
+  uint32_t failures = 0;
+  int64_t first_ms = 0;
+  // The time of the next retry. A refused write waits at most until then for other maps.
+  int64_t retry_ms = 0;
+  uint64_t first_period = 0;      // its map's period when the first attempt failed
+  uint64_t recovered_writes = 0;  // value of Stores::recovered_writes before the last attempt
+  // How long the last attempt ran before it was cut off, or 0 if it was not cut off.
+  int64_t slow_ms = 0;
+};
+
+// What the writer knows when one unit has failed by itself, and was not refused.
 struct WriteAttempt {
   StoreFailure::Kind kind;
   bool is_through = false;
   int64_t now_ms = 0;
-  int64_t grace_ms = 0;  // how long a refused write may wait for others
-  uint64_t sweep = 0;
-  // The last sweep in which the store has taken a write; 0: none, or too many have failed since.
-  uint64_t passed_sweep = 0;
-  bool has_new_columns = false;  // the table had changed
-  // These three were true before the write was sent.
-  uint64_t recovered_writes = 0;  // Stores::recovered_writes
-  bool was_last_pending = false;  // nothing else of its map was to be sent
-  bool others_have_tried = true;  // the other maps have tried all their earlier changes
+  uint64_t period = 0;  // It rises whenever further steps of the map become due.
+  // The last period in which the store has taken a write; 0: none, or too many have failed since.
+  uint64_t passed_period = 0;
 };
 
 struct RetryDecision {
   bool is_key_specific;  // the store works for others
-  // Write-through gets the error, and write-behind is set aside. If `retry_state` still plans a
-  // try, that goes on too.
+  bool is_parked;        // other steps wait for it no longer
+  // Write-through gets the error, and write-behind is set aside, though it is still retried.
   bool gives_up;
   RetryState retry_state;
 };
 RetryDecision decide_retry(RetryState retry_state, const WriteAttempt& attempt);
+
+// Returns how long a map sends nothing after a failed batch. It counts the batches that have failed
+// in a row, unless the store is known to work for other keys.
+int64_t pause_after(const StoreFailure& failure, bool is_key_specific, uint32_t& failed_batches);
+
+// Whether a write may have been stored although it has failed, in a batch of so many writes (O14).
+bool leaves_doubt(const StoreSource& source, const StoreFailure& failure, size_t writes);
 
 // Batches shrink until they pass, and grow again while the store is quick.
 class BatchSize {

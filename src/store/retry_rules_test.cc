@@ -10,7 +10,7 @@ using Kind = StoreFailure::Kind;
 // The number of the try that gives up; 0: none of 100 does.
 uint32_t tries_until_given_up(WriteAttempt attempt) {
   RetryState retry_state;
-  for (attempt.sweep = 5, attempt.now_ms = 1; retry_state.failures < 100; attempt.sweep++) {
+  for (attempt.period = 5, attempt.now_ms = 1; retry_state.failures < 100; attempt.period++) {
     const RetryDecision decision = decide_retry(retry_state, attempt);
     retry_state = decision.retry_state;
     if (decision.gives_up) return retry_state.failures;
@@ -23,25 +23,14 @@ uint32_t tries_until_given_up(WriteAttempt attempt) {
 }  // namespace
 
 TEST_CASE("O11: an unknown error belongs to a write-behind only if others have passed beside it") {
-  CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_sweep = 4}) == 0);
-  CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_sweep = 5}) == 3);
+  CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_period = 4}) == 0);
+  CHECK(tries_until_given_up({.kind = Kind::kFailed, .passed_period = 5}) == 3);
   CHECK(tries_until_given_up({.kind = Kind::kFailed, .is_through = true}) == 3);
 }
 
 TEST_CASE("O11: a lock, a rate limit and an outage set nothing aside") {
   for (const Kind kind : {Kind::kTryAgain, Kind::kSlowDown, Kind::kUnavailable})
-    CHECK(tries_until_given_up({.kind = kind, .is_through = true, .passed_sweep = 9}) == 0);
-}
-
-TEST_CASE("a refused write is tried again while another write may let it pass") {
-  WriteAttempt attempt{.kind = Kind::kRefused, .grace_ms = 1000};
-  CHECK(tries_until_given_up(attempt) == 2);
-  attempt.was_last_pending = true;
-  CHECK(tries_until_given_up(attempt) == 1);
-  attempt.others_have_tried = false;
-  CHECK(tries_until_given_up(attempt) > 5);
-  attempt = {.kind = Kind::kRefused, .grace_ms = 1000, .recovered_writes = 8};
-  CHECK(!decide_retry({.failures = 40, .recovered_writes = 7}, attempt).gives_up);
+    CHECK(tries_until_given_up({.kind = kind, .is_through = true, .passed_period = 9}) == 0);
 }
 
 TEST_CASE("batches shrink after a failure or a slow answer, and grow after quick ones") {

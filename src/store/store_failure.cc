@@ -26,6 +26,8 @@ StoreFailure failure_in(Bytes error) {
     error.remove_prefix(std::min(word.size() + 1, error.size()));
   };
   if (code == "ERR" || code == "TRYAGAIN" || failure.kind > Failure::kRefused) skip(code);
+  failure.is_unstored = failure.ends_session() && error.starts_with("UNSTORED ");
+  if (failure.is_unstored) skip("UNSTORED");
   if (failure.kind == Failure::kSlowDown) {
     const Bytes ms = error.substr(0, error.find(' '));
     failure.wait_ms = std::clamp<int64_t>(parse_int(ms).value_or(0), 0, kSlowDownMostMs);

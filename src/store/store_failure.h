@@ -15,19 +15,25 @@ struct StoreFailure {
     kFenced,       // another server has this one's name
     // The store has answered these, and the session goes on.
     kRefused,   // it does not take a key or a value
+    kChanged,   // the row lacks the value that the write has built on
     kFailed,    // the cause may lie in a key, or in the store
     kTryAgain,  // a row is locked, or the request was not begun
     kSlowDown,  // it asks for fewer requests
   };
   Kind kind;
   std::string cause;
-  int64_t wait_ms = 0;  // kSlowDown; 0: it has not said how long
+  int64_t wait_ms = 0;       // kSlowDown; 0: it has not said how long
+  bool is_unstored = false;  // no write has happened, although the session ends
 
   bool ends_session() const { return kind == Kind::kUnavailable || kind == Kind::kFenced; }
 };
 using MaybeStoreFailure = std::optional<StoreFailure>;  // nothing: it has worked
 
 StoreFailure failure_in(Bytes error);  // parses an error reply
+// Whether this error of a Redis server says that it lacks the command, or that its ACL forbids it.
+inline bool is_unavailable_command(Bytes error) {
+  return error.starts_with("ERR unknown command") || error.starts_with("NOPERM");
+}
 
 // The causes that the server finds by itself.
 constexpr char kUnexpected[] = "the store has sent an unexpected reply";

@@ -1,11 +1,7 @@
 #include "store/store_link.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -13,7 +9,6 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/store_protocol.h"
-#include "resp/request_encoder.h"
 #include "types/json/pack.h"
 
 namespace cobnut::store {
@@ -21,12 +16,6 @@ namespace {
 
 using Reply = ParsedReply::Kind;
 using Failure = StoreFailure::Kind;
-
-// Limit on the total size of all replies to one query.
-constexpr size_t kAnswerBytesMax = size_t{1} << 30;
-// A buffer up to this size is kept for the next query.
-constexpr size_t kKeptBytesMax = 4 << 20;
-constexpr int64_t kSilenceLeastMs = 15'000;
 
 MaybeStoreFailure first_error(std::span<const ParsedReply> replies) {
   for (const ParsedReply& reply : replies) {
@@ -50,6 +39,20 @@ std::vector<std::string> texts_of(const ParsedReply& reply, const std::string& p
   return texts;
 }
 
+std::vector<CatalogColumn> columns_in(const std::vector<std::string>& texts) {
+  using Default = CatalogColumn::Default;
+  constexpr size_t kTextsOfColumn = 5;
+  std::vector<CatalogColumn> columns;
+  for (size_t i = 0; i + kTextsOfColumn <= texts.size(); i += kTextsOfColumn) {
+    const Default kind = texts[i + 2] == "null"       ? Default::kNull
+                         : texts[i + 2] == "constant" ? Default::kConstant
+                                                      : Default::kComputed;
+    columns.push_back({texts[i], texts[i + 1] == "1", kind, texts[i + 3], !texts[i + 4].empty(),
+                       static_cast<int>(parse_int(texts[i + 4]).value_or(-1))});
+  }
+  return columns;
+}
+
 bool is_unknown_command(const MaybeStoreFailure& failed) {
   return failed && failed->kind == Failure::kRefused &&
          failed->cause.starts_with("unknown command");
@@ -64,18 +67,21 @@ MaybeStoreFailure refusal_of_document(Bytes text) {
 
 }  // namespace
 
-StoreLink::StoreLink(StoreProgram& program, const Store& store, const std::atomic<bool>& stops)
+StoreLink::StoreLink(StoreProgram& program, const Store& store, StoreConnection& connection,
+                     uint64_t map_id)
     : program_(program),
       store_(store),
       source_(store.source),
       stripped_(source_.strips_prefix ? prefix_of_map(store.name) : Bytes()),
-      stops_(stops) {}
+      connection_(connection),
+      map_id_(map_id) {}
 
 // ---- queries
 
 MaybeStoreFailure StoreLink::ping() {
   add({"PING"});
   MaybeStoreFailure failed = exchange();
+  if (failed && failed->kind == Failure::kTryAgain && fenced_on_ != 0) return std::nullopt;
   if (failed && !failed->ends_session()) failed->kind = Failure::kUnavailable;
   return failed;
 }
@@ -92,6 +98,7 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
   const std::span<const ParsedReply> values = has_hashes ? replies_ : replies_[0].elements;
   if (!has_hashes && values.size() != keys.size()) return broken(kUnexpected);
   results->assign(keys.size(), {});
+  std::vector<RedisStore::Loaded> incomplete;
   for (size_t i = 0; i < keys.size(); i++) {
     const ParsedReply &value = values[i], &expiry = replies_[replies_.size() - keys.size() + i];
     if (value.is(Reply::kError) || expiry.is(Reply::kError)) {
@@ -101,6 +108,8 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
     const bool fits = has_hashes ? has_only_texts(value) && value.elements.size() % 2 == 0
                                  : value.is(Reply::kBulk) || value.is(Reply::kNull);
     if (!fits || !expiry.is(Reply::kInteger) || expiry.integer < -2) return broken(kUnexpected);
+    if (expiry.integer != -2 && (value.is(Reply::kNull) || !value.elements.empty()))
+      incomplete.push_back({row_key(keys[i]), &(*results)[i]});
     if (value.is(Reply::kNull) || expiry.integer == -2) continue;
     if (store_.type == Type::kJson) (*results)[i].failed = refusal_of_document(value.text);
     if ((*results)[i].failed) continue;
@@ -108,39 +117,38 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
         has_hashes ? StoreRow{StoreRow::Kind::kHash, texts_of(value), expiry.integer}
                    : StoreRow{StoreRow::Kind::kString, {std::string(value.text)}, expiry.integer};
   }
-  return std::nullopt;
+  return source_.socket_path().empty() ? std::nullopt : redis_.complete(incomplete, has_hashes);
 }
 
-// The expiry that each write names; nothing: it leaves that of the row alone. Only PUT can do so.
-// For other stores, a write that keeps the expiry has to ask first.
+// Sets the expiry of each write of this link. Only PUT can leave that of the row alone. For other
+// stores, a write that keeps the expiry has to ask first.
 //
 // A row that has expired meanwhile is absent. Its key has then expired too, and that time keeps the
 // row from coming back.
-MaybeStoreFailure StoreLink::expiries_of(std::span<const RowWrite> writes,
-                                         std::vector<std::optional<int64_t>>* expiries_ms) {
+MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
   const int64_t now_ms = wall_clock_ms();
-  const auto asks = [&](const RowChange& change) {
-    const bool has_expired = change.row.expiry_ms != kNoExpiry && change.row.expiry_ms <= now_ms;
-    return change.keeps_expiry && (has_expired || !sends_parts(change));
-  };
-  for (const RowWrite& write : writes) {
-    if (asks(*write.change)) add({"PEXPIRETIME", row_key(write.key)});
-  }
-  if (added_ > 0) {
-    if (MaybeStoreFailure failed = exchange()) return failed;
-  }
-  size_t next = 0;
-  for (const RowWrite& write : writes) {
+  std::vector<RowWrite*> asking;
+  for (RowWrite& write : writes) {
+    if (write.link != this) continue;
     const RowChange& change = *write.change;
-    std::optional<int64_t>& expiry_ms = expiries_ms->emplace_back(change.row.expiry_ms);
-    if (sends_parts(change) && !(store_.has_expiry && change.changes_expiry())) expiry_ms.reset();
-    if (!asks(change)) continue;
-    const ParsedReply& reply = replies_[next++];
+    const bool has_parts = sends_parts(change);
+    if (!has_parts || (store_.has_expiry && change.changes_expiry()))
+      write.expiry_ms = change.row.expiry_ms;
+    const bool has_expired = change.row.expiry_ms != kNoExpiry && change.row.expiry_ms <= now_ms;
+    if (!change.keeps_expiry || (has_parts && !has_expired)) continue;
+    add({"PEXPIRETIME", row_key(write.key)});
+    asking.push_back(&write);
+  }
+  if (MaybeStoreFailure failed = asking.empty() ? MaybeStoreFailure() : exchange()) return failed;
+  for (size_t i = 0; i < asking.size(); i++) {
+    const RowChange& change = *asking[i]->change;
+    const ParsedReply& reply = replies_[i];
     if (!reply.is(Reply::kInteger) || reply.integer < -2) return broken(kUnexpected);
     if (reply.integer == -2) {
-      expiry_ms = change.row.expiry_ms <= wall_clock_ms() ? change.row.expiry_ms : kNoExpiry;
+      asking[i]->expiry_ms =
+          change.row.expiry_ms <= wall_clock_ms() ? change.row.expiry_ms : kNoExpiry;
     } else if (!sends_parts(change)) {
-      expiry_ms = reply.integer;
+      asking[i]->expiry_ms = reply.integer;
     }
   }
   return std::nullopt;
@@ -152,8 +160,22 @@ bool StoreLink::sends_parts(const RowChange& change) const {
          (change.scope != RowChange::Scope::kWhole || change.row.kind == StoreRow::Kind::kString);
 }
 
-void StoreLink::add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms) {
+// O19. A client that has made the key has built on a row without values.
+void StoreLink::add_conditions(const RowWrite& write) {
   const RowChange& change = *write.change;
+  for (const RowChange::Basis& basis : change.bases) {
+    const bool is_known = write.before != nullptr && write.before->fields.contains(basis.field);
+    if (is_known || !change.fields.contains(basis.field)) continue;
+    basis.old&& change.scope != RowChange::Scope::kCreate
+        ? add({"WAS", row_key(write.key), basis.field, *basis.old})
+        : add({"WAS", row_key(write.key), basis.field});
+  }
+}
+
+void StoreLink::add_parts(const RowWrite& write) {
+  add_conditions(write);
+  const RowChange& change = *write.change;
+  const std::optional<int64_t> expiry_ms = write.expiry_ms;
   const std::vector<std::string>& texts = change.row.texts;
   const bool is_hash = change.row.kind == StoreRow::Kind::kHash;
   const Bytes scope = is_hash && change.scope == RowChange::Scope::kCreate    ? "CREATE"
@@ -181,8 +203,10 @@ void StoreLink::add_parts(const RowWrite& write, std::optional<int64_t> expiry_m
   add(argv);
 }
 
-void StoreLink::add_whole(const RowWrite& write, int64_t expiry_ms) {
+void StoreLink::add_whole(const RowWrite& write) {
+  const int64_t expiry_ms = write.expiry_ms.value_or(kNoExpiry);
   const Bytes key = row_key(write.key);
+  if (redis_.add_write(key, *write.change, expiry_ms)) return;
   const StoreRow& row = write.change->row;
   const std::string expiry = to_text(expiry_ms);
   if (row.kind == StoreRow::Kind::kString) {
@@ -200,62 +224,86 @@ void StoreLink::add_whole(const RowWrite& write, int64_t expiry_ms) {
     add({"PEXPIREAT", key, expiry});
 }
 
-void StoreLink::begin_write(std::span<const RowWrite> writes, const WriteLimits& limits) {
-  std::vector<std::optional<int64_t>> expiries_ms;
-  if (MaybeStoreFailure failed = expiries_of(writes, &expiries_ms)) {
-    transfer_ = {.failed = std::move(failed)};
-    return;
-  }
-  source_.is_sql() ? add({"MULTI", to_text(limits.lock_wait_ms), to_text(limits.statement_ms)})
-                   : add({"MULTI"});
-  sent_writes_.clear();
-  for (size_t i = 0; i < writes.size(); i++) {
-    const bool has_parts = sends_parts(*writes[i].change);
-    has_parts ? add_parts(writes[i], expiries_ms[i])
-              : add_whole(writes[i], expiries_ms[i].value_or(kNoExpiry));
-    sent_writes_.push_back({added_ - 1, has_parts});
-  }
-  add({"EXEC"});
-  ask(std::max(usual_timeout_ms(), limits.timeout_ms));
+void StoreLink::add_use() {
+  if (std::exchange(connection_.map_id, map_id_) != map_id_) add({"USE", std::to_string(map_id_)});
 }
 
-MaybeStoreFailure StoreLink::end_write(std::vector<RowWriteResult>* results) {
-  if (MaybeStoreFailure failed = end_transfer()) return failed;
-  program_.note_answer();
-  if (MaybeStoreFailure failed =
-          source_.kind == "http" ? MaybeStoreFailure() : first_error(replies_))
-    return failed;
-  const ParsedReply& done = replies_.back();
-  if (done.is(Reply::kError)) return failure_in(done.text);
-  if (!done.is(Reply::kArray) || done.elements.size() != sent_writes_.back().end)
-    return broken(kUnexpected);
-  size_t begin = 0;
-  for (const SentWrite& write : sent_writes_) {
-    const auto own = std::span(done.elements).subspan(begin, write.end - begin);
-    results->push_back({first_error(own), write.has_parts && own[0].integer == 2});
-    begin = write.end;
+void StoreLink::begin_write(WriteTransaction& transaction) {
+  int64_t timeout_ms = transaction.limits.timeout_ms;
+  std::set<StoreLink*> links;
+  for (const RowWrite& write : transaction.writes) {
+    if (!links.insert(write.link).second) continue;
+    timeout_ms = std::max(timeout_ms, write.link->usual_timeout_ms());
+    if (MaybeStoreFailure failed = write.link->find_expiries(transaction.writes))
+      return connection_.send(std::move(failed));
   }
-  return std::nullopt;
+  const WriteLimits& limits = transaction.limits;
+  source_.is_sql() ? add({"MULTI", to_text(limits.lock_wait_ms), to_text(limits.statement_ms)})
+                   : add({"MULTI"});
+  if (transaction.may_reorder) add({"REORDER"});
+  for (const auto& [link, key] : transaction.kept) {
+    link->add_use();
+    add({"KEEP", link->row_key(key)});
+  }
+  for (RowWrite& write : transaction.writes) {
+    write.link->add_use();
+    write.has_parts = write.link->sends_parts(*write.change);
+    const size_t before = connection_.added();
+    write.has_parts ? write.link->add_parts(write) : write.link->add_whole(write);
+    write.commands = write.has_parts ? 1 : connection_.added() - before;
+  }
+  add({"EXEC"});
+  ask(timeout_ms, false);
+}
+
+MaybeStoreFailure StoreLink::end_write(std::span<const RowWrite> writes,
+                                       std::vector<RowWriteResult>* results) {
+  MaybeStoreFailure failed = connection_.await_replies();
+  if (!failed) program_.note_answer();
+  if (!failed && source_.kind != "http") failed = first_error(replies_);
+  if (!failed && replies_.back().is(Reply::kError)) failed = failure_in(replies_.back().text);
+  if (failed && map_id_ != 0) connection_.map_id = StoreConnection::kUnknownMap;
+  if (failed) return failed;
+  std::span<const ParsedReply> rest = replies_.back().elements;
+  for (const RowWrite& write : writes) {
+    if (rest.size() < write.commands) return broken(kUnexpected);
+    const auto own = rest.first(write.commands);
+    rest = rest.subspan(write.commands);
+    // A new key whose own fields are gone again gets no row, and so must lose its defaults too.
+    const bool is_new = write.change->scope >= RowChange::Scope::kCreate;
+    RowWriteResult& result = results->emplace_back(RowWriteResult{
+        first_error(own),
+        write.has_parts && (own[0].integer == 2 || (own[0].integer == 0 && is_new))});
+    if (!source_.is_sql() || !own[0].is(Reply::kArray)) continue;
+    failed = StoreFailure{Failure::kChanged, std::string(kRowHasChanged)};
+    const std::vector<ParsedReply>& cells = own[0].elements;
+    for (size_t i = 0; i + 1 < cells.size(); i += 2) {
+      result.changed.push_back({std::string(cells[i].text)});
+      if (cells[i + 1].is(Reply::kBulk)) result.changed.back().value = cells[i + 1].text;
+    }
+  }
+  return rest.empty() ? failed : broken(kUnexpected);
 }
 
 MaybeStoreFailure StoreLink::fence(Bytes name, Bytes owner) {
-  has_fenced_ = false;
+  fenced_on_ = 0;
   knows_claims() ? add({"FENCE", name, owner}) : add({"FENCE", name});
   MaybeStoreFailure failed = exchange();
+  redis_.note_fence(failed);
   if (is_unknown_command(failed)) return ping();
   if (failed) failed->kind = Failure::kUnavailable;
-  has_fenced_ = !failed;
+  if (!failed) fenced_on_ = connection_.number();
   return failed;
 }
 
 MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
   ASSERT(knows_claims());
-  has_fenced_ = false;
+  fenced_on_ = 0;
   add({"CLAIM", name, owner});
   MaybeStoreFailure failed = exchange();
   if (failed && !failed->ends_session()) failed->kind = Failure::kUnavailable;
   if (failed) return failed;
-  has_fenced_ = true;
+  fenced_on_ = connection_.number();
   const Bytes answer = replies_[0].text;
   *claim = answer == "KEPT" ? Claim::kKept : answer == "USED" ? Claim::kUsed : Claim::kFree;
   return std::nullopt;
@@ -264,11 +312,12 @@ MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
 // The first link's answer waits meanwhile, so a full pooler must not take the usual timeout.
 MaybeStoreFailure StoreLink::join(Bytes name, Bytes owner) {
   constexpr int64_t kJoinMs = 2000;
+  fenced_on_ = 0;
   add({"JOIN", name, owner});
-  ask(kJoinMs);
-  MaybeStoreFailure failed = end_transfer();
+  ask(kJoinMs, true);
+  MaybeStoreFailure failed = connection_.await_replies();
   if (!failed) failed = first_error(replies_);
-  has_fenced_ = !failed;
+  if (!failed) fenced_on_ = connection_.number();
   return failed;
 }
 
@@ -286,10 +335,13 @@ MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
   add({"CATALOG"});
   if (MaybeStoreFailure failed = exchange()) return failed;
   const std::span<const ParsedReply> parts = replies_[0].elements;
-  if (parts.size() != 5 || !std::ranges::all_of(parts.subspan(2), has_only_texts))
+  if (parts.size() != 8 || !std::ranges::all_of(std::array{2, 3, 4, 6, 7},
+                                                [&](int i) { return has_only_texts(parts[i]); }))
     return broken(kUnexpected);
-  *catalog = {std::string(parts[0].text), parts[1].integer != 0, texts_of(parts[2]),
-              texts_of(parts[3]), texts_of(parts[4])};
+  *catalog = {std::string(parts[0].text), parts[1].integer != 0,
+              texts_of(parts[2]),         texts_of(parts[3]),
+              texts_of(parts[4]),         parts[5].integer != 0,
+              texts_of(parts[6]),         columns_in(texts_of(parts[7]))};
   return std::nullopt;
 }
 
@@ -306,41 +358,14 @@ MaybeStoreFailure StoreLink::scan(std::string* cursor, std::vector<std::string>*
 
 // ---- the connection
 
-void StoreLink::add(std::span<const Bytes> argv) {
-  append_request(out_, argv);
-  added_++;
-}
-
-MaybeStoreFailure StoreLink::broken(std::string cause) {
-  close();
-  return StoreFailure{Failure::kUnavailable, std::move(cause)};
-}
-
-void StoreLink::close() {
-  has_fenced_ = false;
-  timeout_ms_ = 0;
-  if (socket_ >= 0) ::close(std::exchange(socket_, -1));
-}
-
-MaybeStoreFailure StoreLink::open() {
-  Result<int> connected = program_.connect();
-  if (!connected.ok()) return broken(connected.error());
-  socket_ = *connected;
-  Result<std::string> login = program_.login();
-  if (!login.ok()) return broken(login.error());
-  if (login->empty()) return std::nullopt;
-  if (MaybeStoreFailure failed = transfer(*login, 1)) return failed;
-  return replies_[0].is(Reply::kError) ? broken(kPasswordRefused) : MaybeStoreFailure();
-}
-
 MaybeStoreFailure StoreLink::exchange() {
   const MaybeStoreFailure failed = talk();
   return failed ? failed : first_error(replies_);
 }
 
 MaybeStoreFailure StoreLink::talk() {
-  ask(usual_timeout_ms());
-  MaybeStoreFailure failed = end_transfer();
+  ask(usual_timeout_ms(), true);
+  MaybeStoreFailure failed = connection_.await_replies();
   if (!failed) program_.note_answer();
   return failed;
 }
@@ -349,97 +374,33 @@ int64_t StoreLink::usual_timeout_ms() const {
   return std::max(kDriverLeastMs, store_.timeout_ms.load());
 }
 
-void StoreLink::ask(int64_t timeout_ms) {
-  MaybeStoreFailure failed = prepare(timeout_ms);
-  begin_transfer(std::exchange(out_, {}), std::exchange(added_, 0));
-  transfer_.failed = std::move(failed);
+// A link that has fenced never gets a new connection silently.
+void StoreLink::ask(int64_t timeout_ms, bool selects_map) {
+  MaybeStoreFailure failed = connection_.prepare(program_, timeout_ms, fenced_on_);
+  if (!failed && selects_map) failed = select_map();
+  connection_.send(std::move(failed));
 }
 
-MaybeStoreFailure StoreLink::prepare(int64_t timeout_ms) {
-  // A store may have closed an idle connection, or have been restarted.
-  pollfd idle{.fd = socket_, .events = POLLIN};
-  if (socket_ >= 0 && poll(&idle, 1, 0) != 0) {
-    if (has_fenced_) return broken(kStoreHasClosed);
-    close();
-  }
-  if (socket_ < 0) {
-    if (MaybeStoreFailure failed = open()) return failed;
-  }
-  if (source_.socket_path().empty() && std::exchange(timeout_ms_, timeout_ms) != timeout_ms) {
-    const std::string ms = to_text(timeout_ms);
-    const Bytes argv[] = {"TIMEOUT", ms};
-    if (MaybeStoreFailure failed = transfer(encode_request(argv), 1)) return failed;
-  }
+MaybeStoreFailure StoreLink::select_map() {
+  if (connection_.map_id == map_id_) return std::nullopt;
+  const std::string id = std::to_string(map_id_);
+  std::vector<std::string> words;
+  if (defined_on_ != connection_.number()) words = program_.words_of_map();
+  std::vector<Bytes> argv = {"USE", id};
+  argv.insert(argv.end(), words.begin(), words.end());
+  if (MaybeStoreFailure failed = connection_.tell(argv)) return failed;
+  if (MaybeStoreFailure failed = first_error(replies_)) return failed;
+  defined_on_ = connection_.number();
+  connection_.map_id = map_id_;
   return std::nullopt;
 }
 
-MaybeStoreFailure StoreLink::transfer(Bytes requests, size_t replies) {
-  begin_transfer(std::string(requests), replies);
-  return end_transfer();
-}
-
-void StoreLink::begin_transfer(std::string requests, size_t replies) {
-  if (in_.capacity() > kKeptBytesMax) std::string().swap(in_);
-  in_.clear();
-  transfer_ = {
-      .requests = std::move(requests), .replies = replies, .heard_ms = monotonic_clock_ms()};
-}
-
-bool StoreLink::await_answer(int64_t wait_ms) {
-  constexpr int64_t kPollMs = 50;
-  const auto has_ended = [this] {
-    return transfer_.failed || transfer_.complete_replies == transfer_.replies;
-  };
-  const int64_t began_ms = monotonic_clock_ms();
-  while (!has_ended()) {
-    transfer_.failed = transfer_some(static_cast<int>(std::min(wait_ms, kPollMs)));
-    if (monotonic_clock_ms() - began_ms >= wait_ms) break;
-  }
-  return has_ended();
-}
-
-// It reads while it sends, since a store may answer before it has read all.
-MaybeStoreFailure StoreLink::transfer_some(int wait_ms) {
-  constexpr size_t kReadBytes = 64 << 10;
-  if (socket_ < 0) return broken(kStoreHasClosed);
-  const Bytes unsent = Bytes(transfer_.requests).substr(transfer_.sent);
-  const ssize_t sent =
-      unsent.empty() ? 0 : send(socket_, unsent.data(), unsent.size(), MSG_NOSIGNAL);
-  if (sent > 0) transfer_.sent += static_cast<size_t>(sent);
-  const bool has_more = transfer_.sent < transfer_.requests.size();
-  pollfd wanted{.fd = socket_, .events = static_cast<int16_t>(POLLIN | (has_more ? POLLOUT : 0))};
-  poll(&wanted, 1, wait_ms);
-  char piece[kReadBytes];
-  const ssize_t got = recv(socket_, piece, sizeof piece, 0);
-  if (got == 0 || (got < 0 && errno != EAGAIN)) return broken(kStoreHasClosed);
-  if (got > 0 || sent > 0) transfer_.heard_ms = monotonic_clock_ms();
-  const int64_t silence_ms =
-      std::max({kSilenceLeastMs, 2 * store_.timeout_ms.load(), timeout_ms_ * 3 / 2});
-  if (stops_.load() || monotonic_clock_ms() - transfer_.heard_ms > silence_ms)
-    return broken(kStoreIsSilent);
-  if (got < 0) return std::nullopt;
-  in_.append(piece, static_cast<size_t>(got));
-  Bytes rest = Bytes(in_).substr(transfer_.parsed_bytes);
-  ParseStatus outcome = ParseStatus::kDone;
-  while (transfer_.complete_replies < transfer_.replies &&
-         (outcome = transfer_.parser.skip_reply(&rest)) == ParseStatus::kDone)
-    transfer_.complete_replies++;
-  transfer_.parsed_bytes = in_.size() - rest.size();
-  if (outcome == ParseStatus::kMalformed || in_.size() > kAnswerBytesMax)
-    return broken(kUnexpected);
-  return std::nullopt;
-}
-
-MaybeStoreFailure StoreLink::end_transfer() {
-  await_answer(INT64_MAX);
-  const Transfer ended = std::exchange(transfer_, {});
-  if (ended.failed) return ended.failed;
-  if (ended.parsed_bytes != in_.size() || ended.sent != ended.requests.size())
-    return broken(kUnexpected);
-  replies_.resize(ended.replies);  // only now, since their views must outlast the growth of in_
-  Bytes all = in_;
-  for (ParsedReply& reply : replies_) ReplyParser::parse(&all, kReplyLimits, &reply);
-  return std::nullopt;
+void StoreLink::release() {
+  const std::string id = std::to_string(map_id_);
+  const Bytes argv[] = {"CLOSE", id};
+  if (defined_on_ != 0 && defined_on_ == connection_.number())
+    static_cast<void>(connection_.tell(argv));
+  if (connection_.map_id == map_id_) connection_.map_id = StoreConnection::kUnknownMap;
 }
 
 }  // namespace cobnut::store

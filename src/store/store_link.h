@@ -1,41 +1,61 @@
-// One connection to a store, and the queries that the server sends on it. Every call waits for the
-// answer, except begin_write(). Owner: one thread.
+// The queries that the server sends to the store of one map. The links of several maps may share a
+// connection. Every call waits for the answer, except begin_write(). Owner: one thread.
 #pragma once
 
-#include <atomic>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "resp/reply_parser.h"
 #include "server_state/stores.h"
+#include "store/redis_store.h"
 #include "store/retry_rules.h"
+#include "store/store_connection.h"
 #include "store/store_failure.h"
 #include "store/store_program.h"
 
 namespace cobnut::store {
 
+class StoreLink;
+
 struct RowWrite {
+  StoreLink* link;
   Bytes key;
   const RowChange* change;
+  // The key's last write in the same transaction, if nothing else can have changed the row since.
+  const RowChange* before = nullptr;
+
+  // begin_write() sets these.
+  std::optional<int64_t> expiry_ms;  // nothing: the row keeps its own
+  bool has_parts = false;
+  size_t commands = 0;
+};
+
+// All its links share a connection.
+struct WriteTransaction {
+  std::vector<RowWrite> writes;
+  std::vector<std::pair<StoreLink*, Bytes>> kept;  // keys whose rows no delete may destroy (O15)
+  bool may_reorder = false;                        // a refused write may wait for the later ones
+  WriteLimits limits;
 };
 
 struct RowWriteResult {
+  struct Cell {
+    std::string field;
+    std::optional<std::string> value;
+  };
   MaybeStoreFailure failed;
   bool has_defaults = false;  // the row has got cells that the write did not name
-};
-struct LoadResult {
-  StoreRow row;
-  MaybeStoreFailure failed;
+  std::vector<Cell> changed;  // what the row has in place of the values that it has built on
 };
 
 class StoreLink {
  public:
-  // `stops` ends each wait. So does a long silence, but much later than clients give up, since the
-  // answer still fills the cache.
-  StoreLink(StoreProgram& program, const Store& store, const std::atomic<bool>& stops);
-  ~StoreLink() { close(); }
+  // `map_id` names the map on a shared connection. 0: the connection serves no other.
+  StoreLink(StoreProgram& program, const Store& store, StoreConnection& connection,
+            uint64_t map_id = 0);
   StoreLink(const StoreLink&) = delete;
   StoreLink& operator=(const StoreLink&) = delete;
 
@@ -43,10 +63,12 @@ class StoreLink {
   MaybeStoreFailure ping();
   // Without a failure of the whole, each key has a result. Only HTTP lets some fail.
   MaybeStoreFailure load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
-  void begin_write(std::span<const RowWrite> writes, const WriteLimits& limits);
-  bool await_answer(int64_t wait_ms);  // true: it has come, or the connection has ended
-  // Waits for the answer to begin_write(), unless it has already come.
-  MaybeStoreFailure end_write(std::vector<RowWriteResult>* results);
+  // REQUIRES: each link of the transaction holds its name.
+  void begin_write(WriteTransaction& transaction);
+  // Waits for the answer to begin_write(), unless it has already come. After kChanged nothing is
+  // stored, and the results say why.
+  MaybeStoreFailure end_write(std::span<const RowWrite> writes,
+                              std::vector<RowWriteResult>* results);
   MaybeStoreFailure fence(Bytes name, Bytes owner);  // a store without FENCE passes
   // Who has had the name since this owner.
   enum class Claim : uint8_t { kKept, kFree, kUsed };
@@ -58,59 +80,42 @@ class StoreLink {
   MaybeStoreFailure catalog(TableCatalog* catalog);     // REQUIRES: knows_claims()
   // Begins and ends with the cursor "0".
   MaybeStoreFailure scan(std::string* cursor, std::vector<std::string>* keys);
-  void close();
+  bool has_lost_name() const { return fenced_on_ != 0 && fenced_on_ != connection_.number(); }
+  void forget_name() { fenced_on_ = 0; }
+  void release();  // The map leaves a shared connection.
 
  private:
-  static constexpr ReplyLimits kReplyLimits{
-      .bulk_bytes_max = 512 << 20, .elements_max = 1 << 20, .depth_max = 2};  // SCAN has depth 2
-
   bool sends_parts(const RowChange& change) const;
   Bytes row_key(Bytes key) const { return key.substr(stripped_.size()); }
-  void add(std::span<const Bytes> argv);
+  void add(std::span<const Bytes> argv) { connection_.add(argv); }
   void add(std::initializer_list<Bytes> argv) { add(std::span(argv.begin(), argv.size())); }
-  void add_whole(const RowWrite& write, int64_t expiry_ms);
-  void add_parts(const RowWrite& write, std::optional<int64_t> expiry_ms);
-  MaybeStoreFailure expiries_of(std::span<const RowWrite> writes,
-                                std::vector<std::optional<int64_t>>* expiries_ms);
+  void add_use();
+  void add_whole(const RowWrite& write);
+  void add_conditions(const RowWrite& write);
+  void add_parts(const RowWrite& write);
+  MaybeStoreFailure find_expiries(std::span<RowWrite> writes);
   // Sends what was added, and reads its replies. The first error among them is the failure.
   MaybeStoreFailure exchange();
   MaybeStoreFailure talk();  // the same, but it leaves the errors in the replies
-  MaybeStoreFailure open();
   int64_t usual_timeout_ms() const;
-  void ask(int64_t timeout_ms);  // begins to send what was added
-  MaybeStoreFailure prepare(int64_t timeout_ms);
-  MaybeStoreFailure transfer(Bytes requests, size_t replies);
-  void begin_transfer(std::string requests, size_t replies);
-  MaybeStoreFailure end_transfer();
-  MaybeStoreFailure transfer_some(int wait_ms);
-  MaybeStoreFailure broken(std::string cause);
+  void ask(int64_t timeout_ms, bool selects_map);  // begins to send what was added
+  MaybeStoreFailure select_map();
+  MaybeStoreFailure broken(std::string cause) { return connection_.broken(std::move(cause)); }
 
   StoreProgram& program_;
   const Store& store_;
   const StoreSource& source_;
   const std::string stripped_;  // the prefix that the store does not see
-  const std::atomic<bool>& stops_;
-  int64_t timeout_ms_ = 0;  // the last timeout that was sent on this connection
-  int socket_ = -1;
-  bool has_fenced_ = false;  // a connection that has fenced is never replaced silently
-  std::string out_, in_;
-  size_t added_ = 0;
-  std::vector<ParsedReply> replies_;  // views of in_
-
-  struct Transfer {
-    std::string requests;
-    size_t sent = 0;  // bytes
-    size_t replies = 0;
-    size_t complete_replies = 0, parsed_bytes = 0;
-    ReplyParser parser{kReplyLimits};
-    int64_t heard_ms = 0;
-    MaybeStoreFailure failed;
-  } transfer_;
-  struct SentWrite {
-    size_t end;  // the index after its last command in the transaction
-    bool has_parts;
-  };
-  std::vector<SentWrite> sent_writes_;
+  StoreConnection& connection_;
+  const std::vector<ParsedReply>& replies_ = connection_.replies();
+  const uint64_t map_id_;
+  uint64_t defined_on_ = 0, fenced_on_ = 0;  // numbers of the connection; 0: none
+  RedisStore redis_{{[this](std::span<const Bytes> argv) { add(argv); },
+                     [this](std::span<const ParsedReply>* replies) {
+                       const MaybeStoreFailure failed = talk();
+                       *replies = replies_;
+                       return failed;
+                     }}};
 };
 
 }  // namespace cobnut::store

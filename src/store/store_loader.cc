@@ -88,7 +88,8 @@ bool StoreLoader::is_failing() const {
 }
 
 void StoreLoader::run(size_t index) {
-  StoreLink link = context_.make_link();
+  StoreConnection connection(context_.stops);
+  StoreLink link(context_.program, context_.store, connection);
   Fill fill;
   int64_t probed_ms = 0;
   bool has_probed = false;

@@ -231,6 +231,12 @@ Result<std::string> StoreProgram::login() const {
   return encode_request(argv);
 }
 
+std::vector<std::string> StoreProgram::words_of_map() const {
+  std::vector<std::string> words = setting_words(source_, kDriverLeastMs, {});
+  words.insert(words.begin(), shown_name_);
+  return words;
+}
+
 Result<int> StoreProgram::connect() {
   const std::string path(source_.socket_path());
   if (!is_child()) return connect_to_store(path, path);

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "config/map_definition.h"
@@ -29,6 +30,7 @@ class StoreProgram {
   bool is_child() const { return source_.socket_path().empty(); }  // it is cobnut-store
   // The AUTH with which a connection begins; empty: none. cobnut-store reads the password itself.
   Result<std::string> login() const;
+  std::vector<std::string> words_of_map() const;  // its name and its settings, as USE takes them
 
  private:
   class Process;

@@ -1,118 +1,92 @@
-// Sends the outbox of one map to its store, on a thread of its own. Write-through is write-behind
-// without a delay, whose replies wait: there is one queue, one order and one retry.
+// Sends the outboxes of the maps that share a database, on a thread of its own. Any other store has
+// a writer to itself. Write-through is write-behind without a delay, whose replies wait: there is
+// one queue, one order and one retry.
 //
-// Each round sees to the session (writer_session.h), takes the next keys of a sweep (sweep.h),
-// waits until their changes may be shown (O5), sends them, and settles their entries
-// (retry_rules.h). A delete may have to wait (delete_order.h). One batch is under way at a time,
-// and perhaps the slow write of one other key beside it (O4).
+// Each round sees to the sessions (writer_session.h), adds the new steps to the queue
+// (change_queue.h), takes those that may go, waits until they may be shown (O5), sends them, and
+// settles their entries (settlement.h). One batch is under way at a time, and perhaps one slow unit
+// beside it (O4).
 #pragma once
 
+#include <array>
 #include <atomic>
+#include <functional>
+#include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
-#include "store/delete_cascade.h"
-#include "store/delete_order.h"
-#include "store/retry_rules.h"
-#include "store/store_context.h"
-#include "store/sweep.h"
-#include "store/write_through.h"
-#include "store/writer_session.h"
+#include "base/mutex.h"
+#include "base/worker.h"
+#include "store/settlement.h"
+#include "store/step_batch.h"
 
 namespace cobnut::store {
 
 class StoreWriter {
  public:
-  // `wake_loader`: called on the writer's thread when it has fenced, or has failed.
-  StoreWriter(StoreContext& context, std::function<void()> wake_loader)
-      : context_(context), server_(context.server), session_(context, std::move(wake_loader)) {}
-
-  void run();       // rounds, until the store stops
-  int64_t round();  // sends at most one batch, and returns how long to sleep
+  static std::shared_ptr<StoreWriter> of(Server& server, const StoreSource& source);
+  explicit StoreWriter(Server& server) : server_(server) {}
 
   // -- any thread
-  void wake() { context_.writer_thread.wake(); }
-  void retry();
-  int64_t oldest_wait_ms() const;  // ignores the changes that are set aside
+  // `wake_loader`: called on the writer's thread when it has fenced for the map, or has failed.
+  std::shared_ptr<MapWriter> add_map(StoreContext& context, std::function<void()> wake_loader);
+  void note_stop();  // one of the maps has set its StoreContext::stops
+  Status start();    // unless it runs already
+  void wake() { thread_.wake(); }
+
+  int64_t round();  // sends at most one batch, and returns how long to sleep
 
  private:
-  static constexpr size_t kBatchBytes = 1 << 20;
+  using Item = ChangeQueue::Item;
 
-  struct Unsent {
-    Sweep::Step step;
-    uint64_t number = 0;
-    std::shared_ptr<const RowChange> change;  // nullptr: there is nothing to send any more
-    TicketPointer after;                      // see ThroughState
-    uint64_t next_number = 0;                 // no later change of the key is before this one
-    uint64_t delete_number = 0;               // delete_number_of() its entry
-    bool has_dropped_fields = false;
-    RowWriteResult result;
-    bool is_judged = false;  // it has passed, or has failed by itself
-  };
-  struct Batch {
-    std::vector<Unsent> unsent;  // in the order of sending
-    AwaitedPositions needs;
-    uint64_t others_have_tried = 0;  // all changes of other maps up to this number
-    // Store::first_deferred of all maps, and of those that wait for no write of this one
-    uint64_t deferred = UINT64_MAX, unrelated_deferred = UINT64_MAX;
-    int64_t cut_off_ms = 0;  // RetryState::slow_ms of its key; after sending, that of this try
-    WriteLimits limits;
-    int64_t began_us = 0;
-    WriteAttempt attempt{};
-    bool has_passed = false;      // at least one of its writes has passed
-    bool is_key_specific = true;  // none of its failures speaks against the store
-  };
-
-  const OutboxUsage& outbox_usage() const;
-  bool begin_sweep(uint64_t role_epoch, int64_t now_ms);
-  void plan_shards(uint64_t role_epoch);
-  void plan_deletes(uint64_t role_epoch);
-  void publish_deferred(uint64_t first_delete);
-  bool plan_slice(size_t index, uint64_t role_epoch, std::string& from);
-  template <typename F>
-  void for_each_entry(Batch& batch, uint64_t role_epoch, F f);
-  bool is_sent_here(const OutboxEntry& entry, MapNumber map) const;
-  Batch begin_batch() const;
-  Batch collect(uint64_t role_epoch);
-  bool await_needs(const AwaitedPositions& needs, uint64_t role_epoch);
-  bool send(Batch& batch);
+  void start_over();
+  void update_maps();
+  void remove_map(MapWriter& map);
+  int64_t advance_sessions(uint64_t role_epoch);
+  void scan(uint64_t role_epoch);
+  bool scan_slice(const Shard& shard, uint64_t last_number, uint64_t& after,
+                  std::vector<Item>& items);
+  void relate_maps();
+  void open_map(MapWriter& map, int64_t now_ms);
+  void forget_dropped_steps();
+  std::vector<Item> take_steps(int64_t now_ms);
+  int64_t sleep_ms(int64_t now_ms) const;
+  StepBatch collect(std::vector<Item> items, uint64_t role_epoch);
+  void collect_step(SentStep& sent, Shard& shard, StepBatch& batch);
+  void collect_kept(StepBatch& batch);
+  bool await_needs(const StepBatch& batch);
+  bool send(StepBatch& batch);
+  bool open_second();
   void tend_slow_write();
-  void finish(Batch& batch, uint64_t role_epoch);
-  MaybeStoreFailure receive(Batch& batch);
-  void note_delay(Batch& batch, const MaybeStoreFailure& failed, int64_t took_ms);
-  void settle(Batch& batch, uint64_t role_epoch);
-  void note_stored(OutboxEntry& entry, const Unsent& sent);
-  static bool have_others_tried(const OutboxEntry& entry, const Unsent& sent, const Batch& batch);
-  void note_failure(OutboxEntry& entry, const Unsent& sent, Batch& batch);
-  void settle_entry(Shard& shard, const Key& key, Effects* effects);
-  void plan_next(Batch& batch, const MaybeStoreFailure& failed);
+  void finish(StepBatch& batch);
+  MaybeStoreFailure receive(StepBatch& batch);
+  void note_delay(StepBatch& batch, const MaybeStoreFailure& failed, int64_t took_ms);
+  bool end_sessions(const StepBatch& batch, const StoreFailure& failure);
 
-  StoreContext& context_;
   Server& server_;
-  std::atomic<bool> retries_{false};
-  std::atomic<int64_t> oldest_ms_{INT64_MAX};
+  const std::shared_ptr<ChangeMarks> marks_ = std::make_shared<ChangeMarks>();
+  std::atomic<bool> stops_{false};  // all its maps do
+  Mutex mutex_;
+  std::vector<std::shared_ptr<MapWriter>> added_ GUARDED_BY(mutex_);
+  uint64_t maps_added_ GUARDED_BY(mutex_) = 0, maps_stopped_ GUARDED_BY(mutex_) = 0;
 
   // the writer's thread; times are monotonic
-  WriterSession session_;
-  Sweep sweep_;
-  DeleteCascade cascade_{server_, context_.store};
-  DeleteOrder deletes_{context_, sweep_};
+  WriterConnections connections_{stops_};
+  std::vector<std::shared_ptr<MapWriter>> maps_;
+  std::array<MapWriter*, kMapNumbers> in_force_{};
+  bool are_related_ = false;  // queue_.relations are those of these maps
+  ChangeQueue queue_;
+  uint64_t role_epoch_ = 0, clears_ = 0;
+  uint64_t scanned_ = 0;  // the queue has the steps up to this number
+  uint64_t newest_ = 0;   // and the rest of their requests, up to this one
+  uint64_t settled_ = 0;  // the log's position after the last batch whose order matters
+  int64_t reviewed_ms_ = 0;
+  bool prefers_retry_ = false;
+  Settlement settlement_{server_, queue_, stops_};
   BatchSize size_;
   WaitBudget waits_;
-  std::optional<Batch> slow_write_;  // it has one key, and occupies the session's first link
-  uint64_t slow_role_epoch_ = 0;
-  int64_t cascade_refreshed_ms_ = 0;
-  PipelineOrder pipelines_;
-  uint64_t swept_session_ = 0;
-  int64_t planned_ms_ = 0;        // when the last sweep began
-  int64_t swept_ms_ = 0;          // when the last one that took new entries began
-  uint64_t swept_number_ = 0;     // Stores::last_number() of that time
-  int64_t retries_since_ms_ = 0;  // since when this sweep has had only retries; 0: it has others
-  uint64_t passed_sweep_ = 0;     // the last one in which the store has taken a write
-  uint32_t failed_keys_ = 0;      // this many have failed for the first time since then
-  uint32_t failed_batches_ = 0;   // in a row, for which the store may be to blame
-  int64_t paused_until_ms_ = 0;
+  std::optional<StepBatch> slow_write_;  // it has one unit, and occupies the first connection
+  Worker thread_;
 };
 
 }  // namespace cobnut::store

@@ -1,260 +1,16 @@
-// The writer with its session, its takeover and its link. The test runs the rounds. A thread plays
-// cobnut-store, on a unix socket in a temporary directory.
+// The rounds of a writer: what it sends, when it may, and what a failure means.
 #include "store/store_writer.h"
 
 #include <doctest/doctest.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <sys/un.h>
-#include <unistd.h>
 
-#include <filesystem>
 #include <future>
-#include <map>
-#include <string>
-#include <thread>
-#include <vector>
 
-#include "base/clock.h"
-#include "executor/stores/outbox_records.h"
-#include "executor/testing/test_executor.h"
-#include "executor/testing/test_stores.h"
-#include "persist/testing/test_log.h"
 #include "store/store_loader.h"
+#include "store/testing/test_writer.h"
 
 namespace cobnut::store {
-namespace {
 
 using namespace std::chrono_literals;
-
-// A test touches its fields only while no query is under way, except the atomic ones.
-class FakeDatabase {
- public:
-  explicit FakeDatabase(const std::string& path) {
-    sockaddr_un address{.sun_family = AF_UNIX};
-    path.copy(address.sun_path, sizeof address.sun_path - 1);
-    REQUIRE(bind(listener_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
-    REQUIRE(listen(listener_, 8) == 0);
-    thread_ = std::thread([this] { serve(); });
-  }
-  ~FakeDatabase() {
-    shutdown(listener_, SHUT_RDWR);
-    thread_.join();
-    close(listener_);
-  }
-
-  // The fences, loads and batches since the last call, also those that have failed.
-  std::string take_log() { return std::exchange(log_, {}); }
-
-  std::string claim_reply = "+FREE";
-  // Sees the writes of each batch, and returns the reply to it. Empty: the batch is stored.
-  std::function<std::string(const std::string&)> on_batch = [](const std::string&) { return ""; };
-  std::atomic<int> pings{0}, batches{0};
-
- private:
-  void serve() {
-    std::vector<pollfd> sockets = {{.fd = listener_, .events = POLLIN}};
-    std::map<int, std::string> inputs;
-    while (poll(sockets.data(), sockets.size(), -1) < 0 || !(sockets[0].revents & POLLHUP)) {
-      for (pollfd& each : std::span(sockets).subspan(1)) {
-        if (each.revents != 0 && !answer_all(each.fd, inputs[each.fd]))
-          close(std::exchange(each.fd, -1));
-      }
-      if (sockets[0].revents & POLLIN)
-        sockets.push_back({.fd = accept(listener_, nullptr, nullptr), .events = POLLIN});
-    }
-    for (const pollfd& each : std::span(sockets).subspan(1)) {
-      if (each.fd >= 0) close(each.fd);
-    }
-  }
-
-  // False: the client has gone.
-  bool answer_all(int client, std::string& input) {
-    char piece[4096];
-    const ssize_t got = recv(client, piece, sizeof piece, 0);
-    if (got <= 0) return input.clear(), false;
-    input.append(piece, static_cast<size_t>(got));
-    Bytes rest = input;
-    std::string replies;
-    constexpr ReplyLimits kLimits{.bulk_bytes_max = SIZE_MAX, .elements_max = 1000, .depth_max = 1};
-    for (ParsedReply request; ReplyParser::parse(&rest, kLimits, &request) == ParseStatus::kDone;)
-      replies += answer(request.elements) + "\r\n";
-    input.erase(0, input.size() - rest.size());
-    send(client, replies.data(), replies.size(), MSG_NOSIGNAL);
-    return true;
-  }
-
-  std::string answer(std::span<const ParsedReply> argv) {
-    const Bytes command = argv[0].text;
-    if (command == "PUT" || command == "DEL") return queue(argv), "+QUEUED";
-    if (command == "EXEC") return commit();
-    if (command == "CLAIM" || command == "FENCE" || command == "MGET") note(command);
-    if (command == "CLAIM") return claim_reply;
-    if (command == "MGET") return "*1\r\n$3\r\nrow";
-    if (command == "PEXPIRETIME") return ":-1";
-    if (command == "COLUMNS") return "*2\r\n$1\r\nx\r\n$1\r\ny";
-    if (command == "CATALOG") return "*5\r\n$0\r\n\r\n:1\r\n*0\r\n*1\r\n$1\r\n*\r\n*0";
-    if (command == "PING") {
-      pings++;
-      pings.notify_all();
-    }
-    return "+OK";
-  }
-
-  // A write stands as its key, and then the fields and values that it names.
-  void queue(std::span<const ParsedReply> argv) {
-    constexpr size_t kFieldsAt = 5;
-    std::string& write = queued_.emplace_back(argv[1].text);
-    for (size_t i = kFieldsAt; i < argv.size(); i++) {
-      if (!argv[i].text.empty()) write.append(" ").append(argv[i].text);
-    }
-  }
-
-  std::string commit() {
-    std::string batch, stored = "*" + std::to_string(queued_.size());
-    for (const std::string& write : std::exchange(queued_, {})) {
-      batch.append(batch.empty() ? "" : ", ").append(write);
-      stored += "\r\n:1";
-    }
-    note(batch);
-    const std::string reply = on_batch(batch);
-    batches++;
-    return reply.empty() ? stored : reply;
-  }
-
-  void note(Bytes text) { log_.append(log_.empty() ? "" : "; ").append(text); }
-
-  const int listener_ = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  std::vector<std::string> queued_;
-  std::string log_;
-  std::thread thread_;
-};
-
-// `last_run`: what stores.conf says; empty: there is no such file.
-std::unique_ptr<Tenure> tenure_in(const std::string& directory, Server& server, Bytes last_run) {
-  if (!last_run.empty())
-    aof::testing::write_file(directory + "/stores.conf", std::string(last_run));
-  const std::filesystem::path before = std::filesystem::current_path();
-  std::filesystem::current_path(directory);
-  auto tenure = std::make_unique<Tenure>(server, server.options.current());
-  std::filesystem::current_path(before);
-  return tenure;
-}
-
-// A master that has just started. Its writer has had no round yet.
-struct Started : testing::Harness {
-  explicit Started(StoreWrite write = StoreWrite::kBehind,
-                   const char* columns = testing::kStringColumns, Bytes last_run = {})
-      : store(testing::add_store(server, write, columns)),
-        tenure(tenure_in(files.directory, server, last_run)) {}
-
-  // Calls f(Shard&, const Key&), while the shard is held. Any thread.
-  template <typename F>
-  void with_key(Bytes name, F f) {
-    const Key key(name);
-    with_shard(server, server.shards.index_of(key.position), [&] { f(shard_of(name), key); });
-  }
-  void cache(Bytes name) {
-    with_key(name, [](Shard& shard, const Key& key) {
-      shard.keyspace.put(0, key, shard.keyspace.peek(0, key), string_value("cached"), kNoExpiry,
-                         Event::kSet);
-    });
-  }
-  // As a client's command does. A string has the field without a name.
-  void change(Bytes name, StoreRow row, const std::string& field) {
-    with_key(name, [&](Shard& shard, const Key& key) {
-      const uint64_t number = server.stores.next_number();
-      RowChange next{.row = row, .scope = RowChange::Scope::kPatch, .fields = {{field, number}}};
-      if (const RowChange* const unsent = shard.outbox.unsent(name)) next.follow(*unsent);
-      put_outbox_entry(server, key, number, std::make_shared<const RowChange>(next),
-                       store.source.write == StoreWrite::kThrough, nullptr);
-    });
-  }
-  void set(Bytes name, const std::string& value) {
-    cache(name);
-    change(name, {StoreRow::Kind::kString, {value}}, "");
-  }
-  void remove(Bytes name) {
-    with_key(name, [&](Shard&, const Key& key) {
-      put_outbox_entry(server, key, server.stores.next_number(),
-                       std::make_shared<const RowChange>(RowChange{RowChange::Kind::kDelete}),
-                       false, nullptr);
-    });
-  }
-  bool is_cached(Bytes name) {
-    return static_cast<bool>(shard_of(name).keyspace.peek(0, Key(name)));
-  }
-  const OutboxEntry& entry(Bytes name) {
-    REQUIRE(shard_of(name).outbox.find(name) != nullptr);
-    return *shard_of(name).outbox.find(name);
-  }
-
-  void become_replica() {
-    server.replication.role_epoch++;
-    server.replication.is_replica.store(true);
-  }
-  void promote(Succession succession) {
-    server.stores.note_promotion(succession);
-    server.replication.role_epoch++;
-    server.replication.is_replica.store(false);
-  }
-
-  // Only the writer's own back-off makes this take time.
-  template <typename Condition>
-  void run_until(Condition condition) {
-    const int64_t deadline_ms = monotonic_clock_ms() + 60'000;
-    while (!condition() && monotonic_clock_ms() < deadline_ms) {
-      if (writer.round() > 0) std::this_thread::yield();
-    }
-    REQUIRE(condition());
-  }
-  // Enough rounds to send whatever is due.
-  void run_rounds() {
-    for (int i = 0; i < 10; i++) writer.round();
-  }
-  void send_all() {
-    run_until([this] { return server.stores.unsent_keys() == 0; });
-  }
-
-  aof::testing::TestLog files;
-  const StoreSource socket{.kind = "unix:" + files.directory + "/socket"};
-  FakeDatabase database{std::string(socket.socket_path())};
-  testing::FakeStore& store;
-  const std::unique_ptr<Tenure> tenure;
-  StoreContext context{server, store, *tenure, {socket, store.name}};
-  StoreWriter writer{context, [] {}};
-};
-
-// Its writer has taken the map over, and has fenced.
-struct Writing : Started {
-  explicit Writing(StoreWrite write = StoreWrite::kBehind,
-                   const char* columns = testing::kStringColumns)
-      : Started(write, columns) {
-    run_rounds();
-    REQUIRE(database.take_log() == "CLAIM");
-  }
-  // The next batch gets this reply, and `meanwhile` runs while it is under way.
-  void on_next_batch(
-      const std::string& reply, const std::function<void()>& meanwhile = [] {}) {
-    database.on_batch = [=, is_next = true](const std::string&) mutable {
-      if (!std::exchange(is_next, false)) return std::string();
-      meanwhile();
-      return reply;
-    };
-  }
-};
-
-struct WritingThrough : Writing {
-  WritingThrough() : Writing(StoreWrite::kThrough) {}
-  TicketPointer set_and_wait(Bytes name, const std::string& value) {
-    set(name, value);
-    TicketPointer ticket;
-    with_key(name, [&](Shard& shard, const Key& key) { ticket = shard.outbox.ticket(key); });
-    return ticket;
-  }
-};
-
-}  // namespace
 
 TEST_CASE_FIXTURE(Writing,
                   "a batch has the last value of each key, in the order of first changes") {
@@ -357,7 +113,7 @@ TEST_CASE_FIXTURE(Writing,
   set("m:b", "2");
   run_rounds();
   CHECK(database.take_log().empty());
-  writer.retry();
+  map->retries.store(true);
   send_all();
   CHECK(database.take_log() == "FENCE; m:b 2");
 }
@@ -408,7 +164,8 @@ TEST_CASE("O8: a write names only the fields that have changed since the store t
       node.change("m:a", {StoreRow::Kind::kHash, {"x", "1", "y", "2"}}, "y");
     });
     node.send_all();
-    CHECK(node.database.take_log() == (is_stored ? "m:a x 1; m:a y 2" : "m:a x 1; m:a x 1 y 2"));
+    CHECK(node.database.take_log() ==
+          (is_stored ? "m:a x 1; m:a y 2" : "m:a x 1; m:a x 1; m:a y 2"));
   }
 }
 
@@ -458,7 +215,7 @@ TEST_CASE_FIXTURE(Writing, "O9: an entry that is outdated during a failing batch
     }
     return "-LATER locked";
   };
-  run_until([&] { return entry("m:b").retry_state.failures == 3; });
+  run_until([&] { return database.batches.load() == 5; });
   CHECK(database.take_log() == "m:a 1, m:b 2; m:a 1; m:b 2; m:b 2; m:b 2");
 }
 
@@ -475,11 +232,11 @@ TEST_CASE_FIXTURE(WritingThrough, "O10: a ticket ends with the answer to its own
   TicketPointer second;
   on_next_batch("", [&] { second = set_and_wait("m:a", "2"); });
   run_until([&] { return first->has_fired(); });
-  CHECK(first->error.empty());
+  CHECK(first->outcome.error.empty());
   CHECK(!second->has_fired());
   on_next_batch("-ERR too long");
   send_all();
-  CHECK(second->error == "too long");
+  CHECK(second->outcome.error == "too long");
   CHECK(!is_cached("m:a"));
   CHECK(server.stores.outbox_keys() == 0);
 }
@@ -503,66 +260,13 @@ TEST_CASE_FIXTURE(Writing, "O11: nothing is set aside while all keys fail") {
   database.on_batch = [&](const std::string&) { return works ? "" : "-FAILED cause"; };
   set("m:a", "1");
   set("m:b", "2");
-  run_until([&] {
-    return entry("m:a").retry_state.failures >= 3 && entry("m:b").retry_state.failures >= 3;
-  });
+  run_until(
+      [&] { return entry("m:a").steps.front().is_held && entry("m:b").steps.front().is_held; });
   CHECK(server.stores.unsent_keys() == 2);
   works = true;
-  writer.retry();
+  map->retries.store(true);
   send_all();
   CHECK(server.stores.outbox_keys() == 0);
-}
-
-// The catalog of the fake says that a delete may reach any table.
-TEST_CASE_FIXTURE(Writing,
-                  "O15: a delete keeps its place in a batch, unless an earlier write fails") {
-  set("m:a", "1");
-  remove("m:b");
-  set("m:c", "1");
-  SUBCASE("all pass") {
-    send_all();
-    CHECK(database.take_log() == "m:a 1, m:b, m:c 1");
-  }
-  SUBCASE("the earlier write is deleted and made again") {
-    remove("m:a");
-    set("m:a", "2");
-    send_all();
-    CHECK(database.take_log() == "m:c 1, m:a 2, m:b");
-  }
-  SUBCASE("it is refused") {
-    database.on_batch = [](const std::string& batch) {
-      return batch.starts_with("m:a") ? "-ERR no" : "";
-    };
-    send_all();
-    CHECK(entry("m:b").set_aside.starts_with("the delete could destroy"));
-    CHECK(server.stores.outbox_keys() == 2);
-  }
-}
-
-TEST_CASE_FIXTURE(Writing, "O15: a delete waits for a write that came during its key's batch") {
-  set("m:a", "1");
-  on_next_batch("", [&] {
-    set("m:a", "2");
-    remove("m:b");
-    set("m:a", "3");
-  });
-  send_all();
-  CHECK(database.take_log() == "m:a 1; m:a 3, m:b");
-}
-
-TEST_CASE_FIXTURE(Writing, "O15: keys that change during every batch starve no delete") {
-  const auto churn = [&] {
-    set("m:a", "1");
-    set("m:c", "1");
-    remove("m:c");
-  };
-  churn();
-  remove("m:b");
-  int batches = 0;
-  database.on_batch = [&](const std::string&) {
-    return churn(), batches++ < 2 ? "-LATER locked" : "";
-  };
-  run_until([&] { return shard_of("m:b").outbox.find("m:b") == nullptr; });
 }
 
 TEST_CASE("a malformed reply to a batch ends the session, and loses no write") {

@@ -13,6 +13,35 @@
 namespace cobnut::store {
 namespace {
 
+// Records of version 0.5.0 and older name no steps, and neither do those of a store that is no SQL.
+// All such writes go before the deletes, which could destroy them.
+void make_step(Server& server, Shard& shard, const Key& key, Effects* effects) {
+  const OutboxEntry& entry = *shard.outbox.find(key.bytes);
+  const bool deletes = entry.change->kind == RowChange::Kind::kDelete;
+  const Outbox::Placed* const taken = shard.outbox.find_step(entry.number);
+  const uint64_t number = taken != nullptr ? server.stores.next_number() : entry.number;
+  shard.outbox.edit(key, [&](OutboxEntry& own) { own.number = number; });
+  shard.outbox.append_step(key.bytes, 0,
+                           {number, number, number, entry.change,
+                            deletes ? OutboxStep::Kind::kDelete : OutboxStep::Kind::kUnordered});
+  shard.outbox.find_step(number)->step->since_ms = entry.since_ms;
+  if (server.stores.of(entry.map)->source.is_sql()) record_outbox_entry(server, key, effects);
+}
+
+// The answer to a batch of an earlier role was not noted (O14).
+void recover_steps(Server& server, Shard& shard, MapNumber map, Effects* effects) {
+  for (const auto& [name, entry] : shard.outbox.entries()) {
+    if (entry.map != map || entry.change == nullptr) continue;
+    if (!entry.has_steps() && entry.answer == OutboxEntry::Answer::kNone)
+      make_step(server, shard, Key(name, entry.position), effects);
+    for (const OutboxStep& each : entry.steps) {
+      OutboxStep& step = *shard.outbox.find_step(each.order)->step;
+      step.is_under_way = false;
+      step.is_in_doubt = true;
+    }
+  }
+}
+
 // A write-through of a predecessor has no value. Its entry stays until the writer has fenced.
 // Returns how many entries it has set aside.
 size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes stale_reason,
@@ -21,8 +50,6 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes s
   for (const auto& [name, entry] : shard.outbox.entries()) {
     if (entry.map == map && (!stale_reason.empty() || shard.outbox.unsent(name) == nullptr))
       names.push_back(name);
-    // The answer to a batch of an earlier role was not noted (O14).
-    if (entry.map == map) shard.outbox.note_doubt(name);
   }
   size_t set_aside = 0;
   for (const std::string& name : names) {
@@ -31,7 +58,8 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes s
     if (entry.is_through) {
       shard.outbox.edit(key, [](OutboxEntry& own) {
         own.change = nullptr;
-        own.settle_tickets(UINT64_MAX, "another server may have taken over: the write is given up");
+        own.settle_tickets(UINT64_MAX,
+                           {"another server may have taken over: the write is given up"});
       });
     } else if (!entry.is_outdated()) {
       set_outbox_entry_aside(context.server, key, stale_reason, effects);
@@ -88,6 +116,7 @@ bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) 
         context.change_own_shard(i, role_epoch, [&](Shard& shard, MapNumber map, Effects* effects) {
           shard.fetches.cancel_if(
               [&](Bytes key) { return context.server.stores.of_key(0, key) == &context.store; });
+          recover_steps(context.server, shard, map, effects);
           set_aside += judge_entries(context, shard, map, how.stale_reason, effects);
           if (WriteBasis::matters_to(context.store)) forget_origins(shard, map, how.keeps_keys);
         });

@@ -26,9 +26,9 @@ bool WriterSession::leads(uint64_t role_epoch) const {
          server_.leads(monotonic_clock_ms());
 }
 
-std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
+std::optional<int64_t> WriterSession::prepare(uint64_t role_epoch) {
   if (!leads(role_epoch)) {
-    link_.close();  // so that a successor finds the name free
+    if (!context_.stops.load()) connections_.close();  // so that a successor finds the name free
     close();
     return server_.replication.is_replica.load() ? kIdleMs : kSoonMs;
   }
@@ -42,8 +42,13 @@ std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
     written_off_ = 0;
     context_.health.set_fenced(false);
   }
-  if (has_second_ && !is_open_) return 0;
-  if (!finish_takeover(role_epoch, now_ms)) return kSoonMs;
+  if (!is_open()) close();
+  if (connections_.has_second && !is_open_) return kSoonMs;
+  return finish_takeover(role_epoch, now_ms) ? std::nullopt : std::optional(kSoonMs);
+}
+
+std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
+  const int64_t now_ms = monotonic_clock_ms();
   if (!is_open_) return open(role_epoch, now_ms);
   if (!check_gap(now_ms)) return kSoonMs;
   keep_alive(now_ms);
@@ -107,6 +112,10 @@ bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
   context_.store.taken_over.store(role_epoch);
   context_.store.note_change();
   return true;
+}
+
+void WriterSession::recover_outbox() {
+  if (is_role_judged_ && !pending_takeover_) pending_takeover_ = Takeover{.keeps_keys = true};
 }
 
 void WriterSession::suspect_other_writer() {
@@ -181,6 +190,7 @@ MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   fence_name_ = store.name + " " +
                 (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().group_id
                                                : store.source.writer);
+  if (link_.has_lost_name()) link_.forget_name();
   if (!forces_next_fence_ && link_.knows_claims())
     return link_.claim(fence_name_, context_.tenure.owner(), claim);
   if (!forces_next_fence_ && number_ > 0 && !is_node) {
@@ -193,22 +203,13 @@ MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
 }
 
 // SQLite has one lock for all writes, and other stores cannot fence two connections.
-bool WriterSession::open_second() {
-  constexpr int64_t kJoinPauseMs = 5000;
-  const bool can_join = link_.knows_claims() && context_.store.source.kind != "sqlite";
-  if (!can_join || has_second_ || monotonic_clock_ms() < second_due_ms_) return false;
-  const MaybeStoreFailure failed = second_.join(fence_name_, context_.tenure.owner());
-  has_second_ = !failed;
-  if (!failed) return true;
-  second_.close();
-  second_due_ms_ = monotonic_clock_ms() + kJoinPauseMs;
-  context_.health.note_error("there is no second session beside a slow write: " + failed->cause);
-  return false;
-}
-
-void WriterSession::close_second() {
-  second_.close();
-  has_second_ = false;
+bool WriterSession::join_second() {
+  if (!link_.knows_claims() || context_.store.source.kind == "sqlite") return false;
+  const MaybeStoreFailure failed =
+      is_open_ ? second_.join(fence_name_, context_.tenure.owner()) : MaybeStoreFailure();
+  if (failed)
+    context_.health.note_error("there is no second session beside a slow write: " + failed->cause);
+  return !failed;
 }
 
 void WriterSession::keep_alive(int64_t now_ms) {
@@ -233,6 +234,10 @@ bool WriterSession::look_at_columns() {
   std::optional<std::vector<std::string>> names;
   const MaybeStoreFailure failed = link().columns(&names);
   const bool has_changed = names && context_.columns.set(*names);
+  if (has_changed) {  // A new column may have a default.
+    catalog_due_us_ = 0;
+    look_at_catalog();
+  }
   answer_columns(query);
   if (failed && failed->ends_session()) fail(*failed);
   return has_changed;
@@ -248,7 +253,9 @@ void WriterSession::look_at_catalog() {
   if (!failed) context_.store.set_catalog(std::move(catalog));
   if (failed && failed->ends_session()) fail(*failed);
   const int64_t now_us = monotonic_clock_us();
-  catalog_due_us_ = now_us + std::min(kPauseFactor * (now_us - began_us), kPauseMostUs);
+  catalog_due_us_ = now_us + std::min(kPauseFactor * static_cast<int64_t>(connections_.maps) *
+                                          (now_us - began_us),
+                                      kPauseMostUs);
 }
 
 void WriterSession::answer_columns(uint64_t query) {
@@ -261,17 +268,19 @@ void WriterSession::answer_columns(uint64_t query) {
 
 // Only a claim on a new connection ends both sessions of the database, with their late batches.
 void WriterSession::close() {
-  is_open_ = false;
-  if (!has_second_) return;
-  link_.close();
-  second_.close();
+  if (std::exchange(is_open_, false) && connections_.has_second) connections_.close();
 }
 
-void WriterSession::end(const StoreFailure& failure, bool is_key_specific) {
+void WriterSession::end(const StoreFailure& failure) {
   close();
   if (failure.kind == StoreFailure::Kind::kFenced) return fail(failure);
-  failures_ = is_key_specific ? 0 : failures_ + 1;
+  failures_++;
   failed_ms_ = monotonic_clock_ms();
+}
+
+bool WriterSession::survives() {
+  if (const MaybeStoreFailure failed = is_open_ ? link().ping() : MaybeStoreFailure()) end(*failed);
+  return is_open_;
 }
 
 void WriterSession::fail(const StoreFailure& failure) {

@@ -14,29 +14,52 @@
 
 namespace cobnut::store {
 
+// The maps of a writer share these. While a slow write occupies the first, the second one shares
+// its names and does all else. If a session ends meanwhile, both close, and no new one opens before
+// that write has its outcome.
+struct WriterConnections {
+  explicit WriterConnections(const std::atomic<bool>& stops) : first(stops), second(stops) {}
+  StoreConnection& current() { return has_second ? second : first; }
+  void close() { first.close(), second.close(); }
+
+  StoreConnection first, second;
+  bool has_second = false;
+  int64_t second_due_ms = 0;  // after a failure to open it
+  size_t maps = 1;
+};
+
 class WriterSession {
  public:
-  // `wake_loader`: called when it has fenced, or has failed.
-  WriterSession(StoreContext& context, std::function<void()> wake_loader)
-      : context_(context), server_(context.server), wake_loader_(std::move(wake_loader)) {}
+  // `map_id`: as for StoreLink. `wake_loader`: called when it has fenced, or has failed.
+  WriterSession(StoreContext& context, WriterConnections& connections, uint64_t map_id,
+                std::function<void()> wake_loader)
+      : context_(context),
+        server_(context.server),
+        connections_(connections),
+        wake_loader_(std::move(wake_loader)),
+        link_(context.program, context.store, connections.first, map_id),
+        second_(context.program, context.store, connections.second, map_id) {}
 
-  // Takes the next step. Returns how long to sleep before the next one; nothing: batches may go.
+  // Each takes the next step, and returns how long to sleep before another one. After nothing from
+  // the first, which needs no store, call the second. After nothing from that, batches may go.
+  std::optional<int64_t> prepare(uint64_t role_epoch);
   std::optional<int64_t> advance(uint64_t role_epoch);
   // Rises with each session, so that the writer can forget what it had planned.
   uint64_t number() const { return number_; }
-  bool is_open() const { return is_open_; }
+  bool is_open() const {
+    return is_open_ && !link_.has_lost_name() &&
+           !(connections_.has_second && second_.has_lost_name());
+  }
   bool leads(uint64_t role_epoch) const;
 
-  // While a slow write occupies the first link, a second one shares its name and does all else. If
-  // the session ends, both close, and no new one opens before close_second().
-  StoreLink& link() { return has_second_ ? second_ : link_; }
-  StoreLink& first_link() { return link_; }
-  bool open_second();  // false: there is none now
-  void close_second();
+  StoreLink& link() { return connections_.has_second ? second_ : link_; }
+  bool join_second();  // false: there is no second connection now
+  void release() { link_.release(); }
 
-  // After a batch that ends_session(). `is_key_specific`: the store works for other keys.
-  void end(const StoreFailure& failure, bool is_key_specific);
+  void end(const StoreFailure& failure);  // after a batch that ends_session()
+  bool survives();                        // after such a batch of other maps too
   void note_success() { failures_ = 0; }
+  void recover_outbox();   // It takes the map over again, and keeps its keys.
   void take_by_force();    // MAP.STORE RETRY
   bool look_at_columns();  // true: they have changed
   void look_at_catalog();  // unless it has done so just now
@@ -58,10 +81,9 @@ class WriterSession {
 
   StoreContext& context_;
   Server& server_;
+  WriterConnections& connections_;
   const std::function<void()> wake_loader_;
-  StoreLink link_ = context_.make_link(), second_ = context_.make_link();
-  bool has_second_ = false;
-  int64_t second_due_ms_ = 0;  // after a failure to open it
+  StoreLink link_, second_;
   std::string fence_name_;
 
   uint64_t role_epoch_ = UINT64_MAX;

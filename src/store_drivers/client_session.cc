@@ -5,95 +5,22 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "store_drivers/hex.h"
-#include "store_drivers/one_line.h"
+#include "store_drivers/replies.h"
 
 namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kQueryKeysMax = 1'000;  // also of a page of SCAN
 constexpr size_t kGatheredBytesMax = 16 << 20;
-constexpr size_t kTransactionCommandsMax = 30'000;  // 10,000 hashes with their expiries
-constexpr size_t kRequestBytesMax = 1 << 30;        // also of a transaction
-constexpr size_t kArgumentOverheadBytes = 64;       // counts against these limits
 constexpr size_t kOutputBytesMax = 64 * 1024;
 constexpr size_t kOwnerBytesMax = 200;
+constexpr size_t kMapsOfClientMax = 1'024;
 constexpr int64_t kScanCountDefault = 100;
 constexpr ParserLimits kRequestLimits{.bulk_bytes_max = kValueBytesMax, .args_max = 10'000};
-
-std::string numbered(char type, int64_t number) { return type + to_text(number) + "\r\n"; }
-
-std::string error_code(const Failure& failure) {
-  switch (failure.cause) {
-    case Failure::kUnavailable:
-    case Failure::kMisconfigured:
-      break;
-    case Failure::kFenced:
-      return "FENCED";
-    case Failure::kRefused:
-      return "ERR";
-    case Failure::kFailed:
-      return "FAILED";
-    case Failure::kTryAgain:
-      return "LATER";
-    case Failure::kSlowDown:
-      return "SLOWDOWN " + to_text(failure.wait_ms);
-  }
-  return "TRYAGAIN";
-}
-
-std::string error_reply(const Failure& failure) {
-  return "-" + error_code(failure) + " " + one_line(failure.text) + "\r\n";
-}
 
 std::string expiry_reply(const std::optional<Row>& row) {
   if (row && row->failure) return error_reply(*row->failure);
   return numbered(':', row ? row->expires_ms.value_or(-1) : -2);
-}
-
-size_t bytes_of(std::span<const Bytes> argv) {
-  size_t bytes = 0;
-  for (const Bytes arg : argv) bytes += arg.size() + kArgumentOverheadBytes;
-  return bytes;
-}
-
-Failure wrong_arguments(Bytes name) { return refused("wrong arguments for " + in_quotes(name)); }
-
-Failure wrong_type(const Settings& settings) {
-  return refused(settings.has_hashes() ? "this store holds hashes" : "this store holds strings");
-}
-
-void keep_worse(MaybeFailure& worst, const MaybeFailure& failure) {
-  if (failure && (!worst || (failure->ends_session() && !worst->ends_session()))) worst = failure;
-}
-
-// The arguments are: key scope expiry count [field value]... [field]...
-std::optional<Write> parse_put(std::span<const Bytes> arguments, bool has_hashes) {
-  static const std::map<Bytes, Write::Scope> scopes = {{"PATCH", Write::kPatch},
-                                                       {"UPDATE", Write::kUpdate},
-                                                       {"CREATE", Write::kCreate},
-                                                       {"REPLACE", Write::kReplace}};
-  if (arguments.size() < 4) return std::nullopt;
-  const auto scope = scopes.find(to_upper(arguments[1]));
-  const int64_t count = parse_int(arguments[3]).value_or(-1);
-  const std::span<const Bytes> rest = arguments.subspan(4);
-  if (scope == scopes.end() || count < 0 || count > std::ssize(rest) / 2) return std::nullopt;
-  Write write{.action = Write::kSave,
-              .key = std::string(arguments[0]),
-              .row = {.expires_ms = parse_int(arguments[2])},
-              .scope = scope->second,
-              .removed = {rest.begin() + 2 * count, rest.end()},
-              .has_value = count > 0,
-              .keeps_expiry = equal_ignore_case(arguments[2], "KEEP")};
-  if (!write.row.expires_ms && !write.keeps_expiry && !equal_ignore_case(arguments[2], "NONE")) {
-    return std::nullopt;
-  }
-  if (has_hashes) {
-    for (int64_t i = 0; i < 2 * count; i += 2) write.row.fields[std::string(rest[i])] = rest[i + 1];
-    return write;
-  }
-  if (count > 1 || !write.removed.empty()) return std::nullopt;
-  if (count == 1) write.row.value = rest[1];
-  return write;
 }
 
 }  // namespace
@@ -105,7 +32,8 @@ bool ClientSession::receive(Bytes bytes) {
     const auto outcome = parser_.next(rest, kRequestLimits, arena_);
     if (outcome == RequestParser::Outcome::kRequest) {
       if (parser_.argv().empty()) continue;
-      if (settings_.follows && !transaction_ && equal_ignore_case(parser_.argv()[0], "HELLO")) {
+      if (map_ && settings().follows && !transaction_ &&
+          equal_ignore_case(parser_.argv()[0], "HELLO")) {
         subscription_ = rest;
         return false;
       }
@@ -132,7 +60,7 @@ void ClientSession::run(Argv argv) {
   const std::string name = to_upper(argv[0]);
   const Argv arguments = argv.subspan(1);
   if (transaction_ && name != "EXEC" && name != "DISCARD") {
-    if (!transaction_->failure) transaction_->failure = add_write(*transaction_, name, arguments);
+    queue(name, arguments);
     return reply("+QUEUED\r\n");
   }
   MaybeFailure failure;
@@ -140,6 +68,8 @@ void ClientSession::run(Argv argv) {
     load();
     owed_expiries_.clear();
     failure = run_other(name, arguments);
+  } else if (!map_) {
+    failure = why_no_map_;
   } else if (arguments.empty() || (arguments.size() > 1 && read->second != Read::kMget)) {
     failure = wrong_arguments(name);
   } else {
@@ -154,8 +84,8 @@ void ClientSession::run(Argv argv) {
 
 MaybeFailure ClientSession::gather(Read::Command command, Argv keys) {
   const bool is_expiry = command == Read::kPexpiretime;
-  if (!is_expiry && settings_.loads && (command == Read::kHgetall) != settings_.has_hashes()) {
-    return wrong_type(settings_);
+  if (!is_expiry && settings().loads && (command == Read::kHgetall) != settings().has_hashes()) {
+    return wrong_type(settings());
   }
   if (keys.size() > kQueryKeysMax) return refused("MGET takes at most 1000 keys");
   const auto is_new = [&](Bytes key) { return !rows_.contains(std::string(key)); };
@@ -179,12 +109,12 @@ MaybeFailure ClientSession::gather(Read::Command command, Argv keys) {
 void ClientSession::load() {
   if (reads_.empty()) return;
   owed_expiries_.clear();
-  const MaybeFailure failure = driver_.load(rows_);
+  const MaybeFailure failure = map_->driver->load(rows_);
   MaybeFailure worst = failure;
   for (const auto& [key, row] : rows_) {
     if (row) keep_worse(worst, row->failure);
   }
-  noted(worst, OutageLog::kLoad);
+  map_->noted(worst, OutageLog::kLoad);
   const std::string error = failure ? error_reply(*failure) : "";
   for (const Read& read : reads_) {
     failure ? reply(error) : answer(read);
@@ -234,137 +164,124 @@ MaybeFailure ClientSession::begin_transaction(Argv arguments) {
   if (!arguments.empty()) {
     const auto ms_of = [this](Bytes text) {
       return static_cast<int>(
-          std::clamp<int64_t>(parse_int(text).value_or(-1), -1, settings_.timeout_ms));
+          std::clamp<int64_t>(parse_int(text).value_or(-1), -1, settings().timeout_ms));
     };
     timeouts = {ms_of(arguments.front()), ms_of(arguments.back())};
     if (arguments.size() != 2 || timeouts.lock_ms < 1 || timeouts.statement_ms < 0)
       return wrong_arguments("MULTI");
   }
-  transaction_ = Transaction{.timeouts = timeouts};
+  transaction_ = QueuedWrites(timeouts);
   reply("+OK\r\n");
   return {};
 }
 
-MaybeFailure ClientSession::add_write(Transaction& transaction, Bytes name, Argv arguments) const {
-  const bool is_put =
-      name == "PUT" && settings_.kind != DriverKind::kHttp && settings_.save_sql.empty();
-  if (!is_put && name != "SET" && name != "DEL" && name != "HSET" && name != "PEXPIREAT") {
-    return transaction_ ? refused(in_quotes(name) + " cannot be part of a transaction")
-                        : unknown_command(name);
-  }
-  if (settings_.is_read_only) return refused("this store is read-only");
-  if (name == (settings_.has_hashes() ? "SET" : "HSET")) return wrong_type(settings_);
-  transaction.bytes += bytes_of(arguments);
-  if (transaction.bytes > kRequestBytesMax ||
-      transaction.commands.size() == kTransactionCommandsMax) {
-    return refused("a transaction has at most 30000 commands and 1 GiB");
-  }
-  const size_t count = arguments.size();
-  if (count == 0) return wrong_arguments(name);
-  std::vector<Write>& writes = transaction.writes;
-  const std::string key(arguments[0]);
-  const auto follows = [&](Write::Action action) {
-    return !writes.empty() && writes.back().action == action && writes.back().key == key;
-  };
-  const std::optional<int64_t> time = count > 1 ? parse_int(arguments.back()) : std::nullopt;
-  std::string fixed_reply;
-  if (is_put) {
-    std::optional<Write> write = parse_put(arguments, settings_.has_hashes());
-    if (!write) return wrong_arguments(name);
-    writes.push_back(std::move(*write));
-  } else if (name == "DEL" && count == 1) {
-    writes.push_back({Write::kDelete, key});
-  } else if (name == "SET" &&
-             (count == 2 || (count == 4 && equal_ignore_case(arguments[2], "PXAT") && time))) {
-    writes.push_back({Write::kSave, key, {.value = std::string(arguments[1])}, Write::kPatch});
-    if (count == 4) writes.back().row.expires_ms = time;
-    fixed_reply = "+OK\r\n";
-  } else if (name == "HSET" && count % 2 == 1) {
-    if (!follows(Write::kDelete)) return refused("HSET must follow DEL of its key, inside MULTI");
-    writes.back().action = Write::kSave;
-    auto& fields = writes.back().row.fields;
-    for (size_t i = 1; i < count; i += 2) fields[std::string(arguments[i])] = arguments[i + 1];
-    fixed_reply = numbered(':', fields.size());
-  } else if (name == "PEXPIREAT" && count == 2 && time) {
-    // It joins SET and HSET, which have fixed replies. PUT brings its own expiry.
-    if (follows(Write::kSave) && !transaction.commands.back().reply.empty()) {
-      fixed_reply = numbered(':', 1);
-    } else {
-      writes.push_back({Write::kExpire, key});
-    }
-    writes.back().row.expires_ms = time;
+void ClientSession::queue(Bytes name, Argv arguments) {
+  if (name == "USE" && make_map_) {
+    const MaybeFailure failure = arguments.size() == 1 ? use(arguments) : wrong_arguments(name);
+    if (failure) transaction_->fail(*failure);
+  } else if (map_) {
+    transaction_->add(*map_, name, arguments);
   } else {
-    return wrong_arguments(name);
+    transaction_->fail(why_no_map_);
   }
-  transaction.commands.push_back({writes.size() - 1, fixed_reply});
+}
+
+MaybeFailure ClientSession::commit(QueuedWrites& writes) {
+  if (!map_) return why_no_map_;
+  std::string replies;
+  MaybeFailure failure = writes.commit(*map_, replies);
+  if (!failure) reply(replies);
+  // A client that knows USE also knows this word.
+  if (failure && failure->ends_session() && writes.is_unstored() && map_ != first_.get())
+    failure->text.insert(0, "UNSTORED ");
+  return failure;
+}
+
+// ---- Maps
+
+// After a failure no map is current, so that a pipelined request cannot reach another one.
+MaybeFailure ClientSession::use(Argv arguments) {
+  map_ = nullptr;
+  const std::optional<uint64_t> id = arguments.empty() ? std::nullopt : parse_uint(arguments[0]);
+  if (!id) return why_no_map_ = wrong_arguments("USE");
+  if (arguments.size() > 1) {
+    close_map(*id);
+    if (maps_.size() == kMapsOfClientMax) return why_no_map_ = unavailable("too many maps");
+    Result<std::shared_ptr<ServedMap>> map = make_map_({arguments.begin() + 1, arguments.end()});
+    if (!map) return why_no_map_ = unavailable(map.error());
+    if (has_own_timeout_) (*map)->settings.timeout_ms = first_->settings.timeout_ms;
+    maps_[*id] = *map;
+  }
+  const auto found = maps_.find(*id);
+  if (found == maps_.end()) return why_no_map_ = refused("there is no map " + std::to_string(*id));
+  map_ = found->second.get();
   return {};
 }
 
-MaybeFailure ClientSession::commit(Transaction& transaction, bool as_array) {
-  if (transaction.failure) return transaction.failure;
-  settings_.timeouts = transaction.timeouts;
-  MaybeFailure failure = driver_.write(transaction.writes);
-  MaybeFailure worst = failure;
-  unsigned needs = 0;
-  for (const Write& write : transaction.writes) {
-    keep_worse(worst, write.failure);
-    if (write.action == Write::kSave) needs |= OutageLog::kSave;
-    if (write.action == Write::kDelete) needs |= OutageLog::kDelete;
+void ClientSession::close_map(uint64_t id) {
+  const auto found = maps_.find(id);
+  if (found == maps_.end()) return;
+  found->second->driver->leave();
+  if (map_ == found->second.get()) {
+    map_ = nullptr;
+    why_no_map_ = refused("the current map was closed");
   }
-  noted(worst, needs);
-  if (failure) return failure;
-  if (as_array) reply(numbered('*', transaction.commands.size()));
-  for (const Queued& command : transaction.commands) {
-    const Write& write = transaction.writes[command.write];
-    if (write.failure) {
-      reply(error_reply(*write.failure));
-    } else if (!command.reply.empty()) {
-      reply(command.reply);
-    } else {
-      reply(numbered(':', write.found && write.has_defaults ? 2 : int{write.found}));
-    }
-  }
+  maps_.erase(found);
+}
+
+MaybeFailure ClientSession::change_timeout(Bytes text) {
+  if (const Status set = set_timeout(first_->settings, text); !set) return refused(set.error());
+  for (const auto& [id, map] : maps_) map->settings.timeout_ms = first_->settings.timeout_ms;
+  has_own_timeout_ = true;
   return {};
 }
 
 // ---- The other commands
 
 MaybeFailure ClientSession::run_other(Bytes name, Argv arguments) {
+  if (name == "MULTI") return begin_transaction(arguments);
+  MaybeFailure failure;
+  if (name == "USE" && make_map_) {
+    failure = use(arguments);
+  } else if (name == "CLOSE" && make_map_) {
+    const auto id = arguments.size() == 1 ? parse_uint(arguments[0]) : std::nullopt;
+    if (!id) return wrong_arguments(name);
+    close_map(*id);
+  } else if (name == "TIMEOUT") {
+    failure = arguments.size() == 1 ? change_timeout(arguments[0]) : wrong_arguments(name);
+  } else if (name == "EXEC" || name == "DISCARD") {
+    std::optional<QueuedWrites> ended = std::exchange(transaction_, std::nullopt);
+    if (!ended) return refused(std::string(name) + " without MULTI");
+    if (!arguments.empty()) return wrong_arguments(name);
+    if (name == "EXEC") return commit(*ended);
+  } else {
+    return map_ ? run_for_map(name, arguments) : why_no_map_;
+  }
+  if (!failure) reply("+OK\r\n");
+  return failure;
+}
+
+MaybeFailure ClientSession::run_for_map(Bytes name, Argv arguments) {
   if (name == "SCAN") return scan(arguments);
   if (name == "CATALOG") return arguments.empty() ? tell_catalog() : wrong_arguments(name);
   if (name == "FENCE" || name == "CLAIM" || name == "JOIN") return take_name(name, arguments);
-  if (name == "MULTI") return begin_transaction(arguments);
   if (name == "HELLO") {
     return refused(unknown_command(name).text +
                    "; only postgres and sqlite report changes, with --follow yes");
   }
-  if (name == "TIMEOUT") {
-    if (arguments.size() != 1) return wrong_arguments(name);
-    if (const Status set = set_timeout(settings_, arguments[0]); !set) return refused(set.error());
-    reply("+OK\r\n");
-    return {};
-  }
-  if (name == "EXEC" || name == "DISCARD") {
-    std::optional<Transaction> ended = std::exchange(transaction_, std::nullopt);
-    if (!ended) return refused(std::string(name) + " without MULTI");
-    if (!arguments.empty()) return wrong_arguments(name);
-    if (name == "EXEC") return commit(*ended, true);
-    reply("+OK\r\n");
-    return {};
-  }
   if (name != "PING" && name != "COLUMNS") {
-    Transaction alone;
-    alone.failure = add_write(alone, name, arguments);
-    return commit(alone, false);
+    QueuedWrites alone(std::nullopt);
+    alone.add(*map_, name, arguments);
+    return commit(alone);
   }
   if (!arguments.empty()) return wrong_arguments(name);
   if (name == "PING") {
-    if (auto failure = noted(driver_.ping())) return failure;
+    if (auto failure = map_->noted(map_->driver->ping())) return failure;
     reply("+PONG\r\n");
   } else {
-    if (!settings_.has_hashes()) return wrong_type(settings_);
+    if (!settings().has_hashes()) return wrong_type(settings());
     std::vector<std::string> names;
-    if (auto failure = noted(driver_.fields(names))) return failure;
+    if (auto failure = map_->noted(map_->driver->fields(names))) return failure;
     reply_array(names);
   }
   return {};
@@ -376,16 +293,17 @@ MaybeFailure ClientSession::take_name(Bytes command, Argv arguments) {
       (command != "FENCE" && owner.empty())) {
     return wrong_arguments(command);
   }
-  wants_name_ = true;
+  map_->wants_name = true;
   if (command != "CLAIM") {
-    MaybeFailure failure = command == "JOIN" ? driver_.join(arguments[0], owner)
-                                             : noted(driver_.fence(arguments[0], owner));
+    MaybeFailure failure = command == "JOIN"
+                               ? map_->driver->join(arguments[0], owner)
+                               : map_->noted(map_->driver->fence(arguments[0], owner));
     if (failure) return failure;
     reply("+OK\r\n");
     return {};
   }
   Claim claim = Claim::kFree;
-  if (auto failure = noted(driver_.claim(arguments[0], owner, claim))) return failure;
+  if (auto failure = map_->noted(map_->driver->claim(arguments[0], owner, claim))) return failure;
   reply(claim == Claim::kKept ? "+KEPT\r\n" : claim == Claim::kUsed ? "+USED\r\n" : "+FREE\r\n");
   return {};
 }
@@ -399,7 +317,8 @@ MaybeFailure ClientSession::scan(Argv arguments) {
   const auto after = cursor.starts_with('k') ? from_hex(cursor.substr(1)) : std::nullopt;
   if (!after && cursor != "0") return refused("invalid cursor");
   Page page;
-  if (auto failure = noted(driver_.scan(after, std::min<size_t>(count, kQueryKeysMax), page))) {
+  if (auto failure =
+          map_->noted(map_->driver->scan(after, std::min<size_t>(count, kQueryKeysMax), page))) {
     return failure;
   }
   reply("*2\r\n");
@@ -410,22 +329,24 @@ MaybeFailure ClientSession::scan(Argv arguments) {
 
 MaybeFailure ClientSession::tell_catalog() {
   TableCatalog catalog;
-  if (auto failure = noted(driver_.catalog(catalog))) return failure;
-  reply("*5\r\n");
+  if (auto failure = map_->noted(map_->driver->catalog(catalog))) return failure;
+  reply("*8\r\n");
   reply_bulk(catalog.database);
   reply(numbered(':', catalog.has_checks));
   reply_array(catalog.tables);
   reply_array(catalog.reached);
   reply_array(catalog.key_parts);
+  reply(numbered(':', catalog.has_code));
+  reply_array(catalog.related);
+  constexpr const char* kDefaults[] = {"null", "constant", "computed"};
+  std::vector<std::string> texts;
+  for (const CatalogColumn& column : catalog.columns) {
+    texts.insert(texts.end(), {column.name, column.is_linked ? "1" : "0",
+                               kDefaults[static_cast<size_t>(column.default_kind)], column.constant,
+                               column.is_decimal ? to_text(column.scale) : ""});
+  }
+  reply_array(texts);
   return {};
-}
-
-// The operator hears only of failures that end the session. Others may show a key or a value.
-MaybeFailure ClientSession::noted(MaybeFailure failure, unsigned needs) {
-  needs |= wants_name_ ? OutageLog::kWriter : OutageLog::kReader;
-  if (failure && failure->ends_session()) outage_.note_failure(needs, failure->text);
-  if (!failure && driver_.has_worked()) outage_.note_success(needs);
-  return failure;
 }
 
 // ---- Replies

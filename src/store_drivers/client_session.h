@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,8 +13,8 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "resp/parser.h"
-#include "store_drivers/driver.h"
-#include "store_drivers/outage_log.h"
+#include "store_drivers/queued_writes.h"
+#include "store_drivers/served_map.h"
 
 namespace cobnut::store_drivers {
 
@@ -21,9 +22,16 @@ class ClientSession {
  public:
   using Sink = std::function<void(Bytes)>;
 
-  // `send` gets the replies. TIMEOUT changes `settings`, which the driver reads too.
-  ClientSession(Settings& settings, Driver& driver, OutageLog& outage, Sink send)
-      : settings_(settings), driver_(driver), outage_(outage), send_(std::move(send)) {}
+  // Takes the name of a map, and its settings.
+  using MapMaker =
+      std::function<Result<std::shared_ptr<ServedMap>>(const std::vector<std::string>&)>;
+
+  // `send` gets the replies. Without `make_map`, the client has only its first map.
+  ClientSession(const std::shared_ptr<ServedMap>& first, MapMaker make_map, Sink send)
+      : first_(first), make_map_(std::move(make_map)), send_(std::move(send)) {}
+
+  // Returns the current map's settings, or else the first one's.
+  const Settings& settings() const { return map_ ? map_->settings : first_->settings; }
 
   // Runs the requests that these bytes complete, except that reads are only gathered.
   // Returns false after a protocol error or a subscription, which both end the session.
@@ -43,37 +51,32 @@ class ClientSession {
     Command command;
     std::vector<Rows::const_iterator> rows;
   };
-  struct Queued {
-    size_t write;
-    // It is sent if the write succeeds. Empty: the reply says what the write has changed.
-    std::string reply;
-  };
-  struct Transaction {
-    std::vector<Write> writes;
-    std::vector<Queued> commands;
-    size_t bytes = 0;
-    TransactionTimeouts timeouts;
-    MaybeFailure failure;
-  };
 
   void run(Argv argv);
   MaybeFailure gather(Read::Command command, Argv keys);
   void answer(const Read& read);
   MaybeFailure run_other(Bytes name, Argv arguments);
+  MaybeFailure run_for_map(Bytes name, Argv arguments);
+  MaybeFailure use(Argv arguments);
+  void close_map(uint64_t id);
+  MaybeFailure change_timeout(Bytes text);
   MaybeFailure take_name(Bytes command, Argv arguments);
   MaybeFailure scan(Argv arguments);
   MaybeFailure tell_catalog();
   MaybeFailure begin_transaction(Argv arguments);
-  MaybeFailure add_write(Transaction& transaction, Bytes name, Argv arguments) const;
-  MaybeFailure commit(Transaction& transaction, bool as_array);
-  MaybeFailure noted(MaybeFailure failure, unsigned needs = 0);
+  void queue(Bytes name, Argv arguments);
+  MaybeFailure commit(QueuedWrites& writes);
   void reply(Bytes bytes);
   void reply_bulk(Bytes bytes);
   void reply_array(std::span<const std::string> elements);
 
-  Settings& settings_;
-  Driver& driver_;
-  OutageLog& outage_;
+  // The shared database session reads its settings, so it outlasts CLOSE and the other maps.
+  const std::shared_ptr<ServedMap> first_;
+  std::map<uint64_t, std::shared_ptr<ServedMap>> maps_ = {{0, first_}};
+  ServedMap* map_ = first_.get();  // the current one; nullptr: requests get `why_no_map_`
+  Failure why_no_map_{};
+  bool has_own_timeout_ = false;
+  const MapMaker make_map_;
   Sink send_;
 
   RequestParser parser_;
@@ -88,8 +91,7 @@ class ClientSession {
   // The replies to those PEXPIRETIME of the last query that have not arrived yet, by key.
   std::map<std::string, std::string> owed_expiries_;
 
-  std::optional<Transaction> transaction_;  // between MULTI and EXEC
-  bool wants_name_ = false;                 // the client has sent FENCE or CLAIM
+  std::optional<QueuedWrites> transaction_;  // between MULTI and EXEC
 };
 
 }  // namespace cobnut::store_drivers

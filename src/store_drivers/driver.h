@@ -1,5 +1,5 @@
-// What a session needs from a database or a service. Each client has a driver of its own, which
-// only that client's thread uses. A driver connects when it is needed, and again after a failure.
+// What a session needs from a database or a service. Each map of a client has a driver of its own,
+// which only that client's thread uses. It connects when it is needed, and again after a failure.
 #pragma once
 
 #include <cstdint>
@@ -30,9 +30,18 @@ struct Failure {
     kTryAgain,  // some keys must wait: a row is locked, or a request was not sent
     kSlowDown,  // the store asks for fewer requests
   };
+  // What it ends if several maps share the session. kMisconfigured usually concerns only the map.
+  enum Extent : uint8_t {
+    kUsual,
+    kRequest,  // a brief wait for a locked table has run out
+    kMap,
+    kSession,
+  };
   Cause cause;
   std::string text;
   int64_t wait_ms = 0;  // kSlowDown; 0: the store has not said how long
+  Extent extent = kUsual;
+  bool is_violation = false;  // a constraint refuses the write, so another order may help
 
   bool ends_session() const { return cause < kRefused; }
 };
@@ -55,6 +64,18 @@ struct Row {
 
 using Rows = std::map<std::string, std::optional<Row>>;  // by key
 
+class Driver;
+
+// What a write was built on.
+struct Condition {
+  std::string field;
+  std::optional<std::string> value;  // nullopt: NULL, or the row is absent or has expired
+
+  // The driver sets these.
+  bool has_failed = false;
+  std::optional<std::string> present;
+};
+
 struct Write {
   enum Action : uint8_t { kSave, kDelete, kExpire };
   Action action;
@@ -73,11 +94,25 @@ struct Write {
   std::vector<std::string> removed;  // fields that become NULL
   bool has_value = true;             // false: the value of a string stays
   bool keeps_expiry = false;         // the expiry column stays
+  Driver* map = nullptr;
+  std::vector<Condition> conditions;
 
   // The driver sets these.
   bool found = false;         // the write has changed a row
   bool has_defaults = false;  // the database has filled fields that the write did not name
   MaybeFailure failure;       // only this write has failed, in a store without transactions
+};
+
+// The writes of one EXEC.
+struct Transaction {
+  std::vector<Write> writes;
+  std::map<Driver*, std::vector<std::string>> kept_keys;  // no delete may reach their rows
+  bool may_reorder = false;
+
+  // The driver sets these when it fails.
+  bool has_failed_conditions = false;
+  bool is_unstored = false;  // no COMMIT was sent
+  Driver* failed_map = nullptr;
 };
 
 // Who has held a fence name since this owner last held it.
@@ -99,7 +134,14 @@ class Driver {
   virtual MaybeFailure ping() = 0;
   // Fills in the rows that exist and have not expired.
   virtual MaybeFailure load(Rows& rows) = 0;
-  virtual MaybeFailure write(std::span<Write> writes) = 0;
+  // REQUIRES: the first write, if there is one, belongs to this map.
+  virtual MaybeFailure write(Transaction& transaction) = 0;
+
+  // A driver for another map, in the same database session. nullptr: this store has no sessions.
+  // REQUIRES: the settings of the first driver outlive it.
+  virtual std::unique_ptr<Driver> share_session(const Settings&) { return nullptr; }
+  // Gives up the name and the session. Afterwards only share_session() may be called.
+  virtual void leave() {}
 
   // False: the last call has returned no failure, but does not prove that the store works.
   virtual bool has_worked() const { return true; }

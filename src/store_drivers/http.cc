@@ -219,7 +219,8 @@ class HttpDriver final : public Driver {
 
   // Requests run in parallel, so only the last write of each key is sent. Earlier ones share its
   // failure.
-  MaybeFailure write(std::span<Write> writes) override {
+  MaybeFailure write(Transaction& transaction) override {
+    const std::span<Write> writes = transaction.writes;
     std::map<Bytes, const Write*> last_writes;
     for (Write& write : writes) {
       if (!fits_url(settings_.address, write.key)) {

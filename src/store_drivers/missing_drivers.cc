@@ -20,7 +20,7 @@ class MissingDriver final : public Driver {
 
   MaybeFailure ping() override { return failure_; }
   MaybeFailure load(Rows&) override { return failure_; }
-  MaybeFailure write(std::span<Write>) override { return failure_; }
+  MaybeFailure write(Transaction&) override { return failure_; }
   MaybeFailure fields(std::vector<std::string>&) override { return failure_; }
   MaybeFailure fence(Bytes, Bytes) override { return failure_; }
   MaybeFailure claim(Bytes, Bytes, Claim&) override { return failure_; }

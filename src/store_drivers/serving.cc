@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstring>
 #include <functional>
+#include <tuple>
 #include <vector>
 
 #include "base/numbers.h"
@@ -34,7 +35,7 @@ class NoRowsDriver final : public Driver {
  public:
   MaybeFailure ping() override { return {}; }
   MaybeFailure load(Rows&) override { return refusal(); }
-  MaybeFailure write(std::span<Write>) override { return refusal(); }
+  MaybeFailure write(Transaction&) override { return refusal(); }
 
  private:
   static Failure refusal() { return refused("load is none, so this store only reports changes"); }
@@ -60,12 +61,11 @@ void report_changes(const Settings& settings, int socket, const std::string& inp
   subscriber.end(stream(settings, subscriber));
 }
 
-// Each client has its own copy of the settings, because TIMEOUT changes them.
 // `input` has been read already.
-void converse(Settings settings, OutageLog& outage, int socket, Bytes input) {
-  const std::unique_ptr<Driver> driver = make_driver(settings);
-  ClientSession session(settings, *driver, outage,
-                        [socket](Bytes bytes) { send_all(socket, bytes); });
+void converse(const std::shared_ptr<ServedMap>& first, const ClientSession::MapMaker& make_map,
+              int socket, Bytes input) {
+  first->driver = make_driver(first->settings);
+  ClientSession session(first, make_map, [socket](Bytes bytes) { send_all(socket, bytes); });
   std::string buffer(kReceiveBytes, '\0');
   for (bool goes_on = input.empty() || session.receive(input);;) {
     if (!goes_on || !has_input(socket)) {
@@ -77,7 +77,40 @@ void converse(Settings settings, OutageLog& outage, int socket, Bytes input) {
     const ssize_t size = recv(socket, buffer.data(), buffer.size(), 0);
     goes_on = size > 0 ? session.receive(Bytes(buffer.data(), size)) : size < 0 && errno == EINTR;
   }
-  if (!session.subscription().empty()) report_changes(settings, socket, session.subscription());
+  if (!session.subscription().empty())
+    report_changes(session.settings(), socket, session.subscription());
+}
+
+// `argv` has the map's name, and then its settings. The result has no driver yet.
+Result<std::shared_ptr<ServedMap>> parse_map(Bytes kind, const std::vector<std::string>& argv) {
+  const std::string name = printable(argv[0]);
+  static SharedByKey<std::vector<std::string>, OutageLog> outages;
+  const std::shared_ptr<OutageLog> outage = outages.get(
+      argv, [name](Bytes line) { fputs((name + "\t" + one_line(line) + "\n").c_str(), stderr); });
+  Result<Settings> settings = parse_settings(kind, std::span(argv).subspan(1));
+  if (!settings) {
+    outage->note_failure(OutageLog::kReader, settings.error());
+    return Error{settings.error()};
+  }
+  settings->map_name = name;
+  return std::make_shared<ServedMap>(ServedMap{*settings, outage});
+}
+
+Result<std::shared_ptr<ServedMap>> add_map(Bytes kind, const std::vector<std::string>& argv,
+                                           ServedMap& first) {
+  Result<std::shared_ptr<ServedMap>> map = parse_map(kind, argv);
+  if (!map) return map;
+  ServedMap& added = **map;
+  const auto login = [](const Settings& settings) {
+    return std::tie(settings.address, settings.password_file, settings.ca_file,
+                    settings.is_read_only, settings.loads);
+  };
+  if (added.settings.kind != DriverKind::kHttp && login(added.settings) != login(first.settings))
+    return Error{
+        "the maps of a client must agree in address, password-file, ca-file and read-only"};
+  added.driver = first.driver->share_session(added.settings);
+  if (!added.driver) added.driver = make_driver(added.settings);
+  return map;
 }
 
 void converse_about_map(Bytes kind, int socket) {
@@ -86,17 +119,12 @@ void converse_about_map(Bytes kind, int socket) {
   if (!read_arguments(socket, input, argv) || argv.size() != 1 ||
       !read_arguments(socket, input, argv))
     return send_all(socket, "-ERR a client must begin with its map and its settings\r\n");
-  const std::string name = printable(argv[0]);
-  static SharedByKey<std::vector<std::string>, OutageLog> outages;
-  const std::shared_ptr<OutageLog> outage = outages.get(
-      argv, [name](Bytes line) { fputs((name + "\t" + one_line(line) + "\n").c_str(), stderr); });
-  Result<Settings> settings = parse_settings(kind, std::span(argv).subspan(1));
-  if (!settings) {
-    outage->note_failure(OutageLog::kReader, settings.error());
-    return send_all(socket, "-TRYAGAIN " + one_line(settings.error()) + "\r\n");
-  }
-  settings->map_name = name;
-  converse(*settings, *outage, socket, input);
+  Result<std::shared_ptr<ServedMap>> first = parse_map(kind, argv);
+  if (!first) return send_all(socket, "-TRYAGAIN " + one_line(first.error()) + "\r\n");
+  const auto make_map = [&](const std::vector<std::string>& words) {
+    return add_map(kind, words, **first);
+  };
+  converse(*first, make_map, socket, input);
 }
 
 using Conversation = std::function<void(int socket)>;
@@ -174,9 +202,10 @@ Result<int> inherited_listener(Bytes number) {
 }
 
 void serve(const Settings& settings, int listener, bool ends_with_stdin) {
-  static OutageLog outage(tell_operator);
-  accept_clients(listener, ends_with_stdin, kClientsMax,
-                 [&settings](int socket) { converse(settings, outage, socket, {}); });
+  static const auto outage = std::make_shared<OutageLog>(tell_operator);
+  accept_clients(listener, ends_with_stdin, kClientsMax, [&settings](int socket) {
+    converse(std::make_shared<ServedMap>(ServedMap{settings, outage}), {}, socket, {});
+  });
 }
 
 void serve_many_maps(Bytes kind, int listener) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/cell_equality.h"
 #include "base/numbers.h"
 #include "resp/request_encoder.h"
 #include "store_drivers/check/own_sql.h"
@@ -29,13 +30,21 @@ class EchoDriver final : public Driver {
     for (auto& [key, row] : rows) row = Row{key, {{key, key}}, 7, failure_of(key)};
     return rows.contains("a") ? ping() : MaybeFailure();
   }
-  MaybeFailure write(std::span<Write> writes) override {
+  MaybeFailure write(Transaction& transaction) override {
+    std::vector<Write>& writes = transaction.writes;
     for (Write& write : writes) {
+      ASSERT(write.map != nullptr && (write.conditions.empty() || write.action == Write::kSave));
+      for (Condition& condition : write.conditions) {
+        condition.present = condition.value;
+        transaction.has_failed_conditions = condition.has_failed = true;
+      }
       ASSERT(!write.keeps_expiry || !write.row.expires_ms);
       write.failure = failure_of(write.key);
       write.found = write.has_defaults = write.has_value;
     }
-    return std::ranges::count(writes, "r", &Write::key) > 0 ? refused("no") : MaybeFailure();
+    const bool fails =
+        transaction.has_failed_conditions || std::ranges::count(writes, "r", &Write::key) > 0;
+    return fails ? refused("no") : MaybeFailure();
   }
   MaybeFailure claim(Bytes, Bytes owner, Claim& claim) override {
     claim = Claim::kUsed;
@@ -62,11 +71,19 @@ cobnut_result echo_get(void* state, cobnut_bytes key, cobnut_bytes* value, int64
 }
 
 std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_size) {
-  Settings settings{.columns = {.value = has_hashes ? "" : "body"}};
-  EchoDriver driver;
+  const auto outage =
+      std::make_shared<OutageLog>([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
+  const auto map_of = [&](bool hashes) {
+    return std::make_shared<ServedMap>(ServedMap{
+        {.columns = {.value = hashes ? "" : "body"}}, outage, std::make_unique<EchoDriver>()});
+  };
+  const auto make_map =
+      [&](const std::vector<std::string>& argv) -> Result<std::shared_ptr<ServedMap>> {
+    if (argv.size() % 2 == 0) return Error{"two\r\nlines"};
+    return map_of(!has_hashes);
+  };
   std::string replies;
-  OutageLog outage([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
-  ClientSession session(settings, driver, outage, [&](Bytes bytes) { replies += bytes; });
+  ClientSession session(map_of(has_hashes), make_map, [&](Bytes bytes) { replies += bytes; });
   for (size_t at = 0; at < requests.size(); at += piece_size) {
     if (!session.receive(requests.substr(at, piece_size))) break;
     session.load();
@@ -173,6 +190,16 @@ std::string requests_of(Bytes choices) {
       {"CATALOG"},
       {"MULTI", "1", "5"},
       {"MULTI", "-1"},
+      {"USE", "0"},
+      {"USE", "1"},
+      {"USE", "1", "m", "table", "t"},
+      {"USE", "0", "m", "table"},
+      {"CLOSE", "0"},
+      {"CLOSE", "1"},
+      {"WAS", "k", ""},
+      {"WAS", "k", "f", "v"},
+      {"KEEP", "k"},
+      {"REORDER"},
       {"PUT", "k", "UPDATE", "KEEP", "0"},
       {"PUT", "k", "PATCH", "KEEP", "1", "", "v"},
       {"PUT", "f", "CREATE", "5", "0"},
@@ -247,6 +274,16 @@ void check_own_sql(const std::string& text) {
   }
 }
 
+void check_cells(const std::string& text) {
+  const std::string likely =
+      joined(text.substr(0, text.size() % 12),
+             {"[", "]", "{", "}", "\"a\"", ":", ",", "1", ".", "e", "-", "null", "\"", "\\"});
+  for (const std::string& cell : {text, likely}) {
+    ASSERT(is_same_cell(cell, cell + " ") == is_same_cell(cell + " ", cell));
+    ASSERT(!is_same_cell(cell, "[" + cell + "]"));
+  }
+}
+
 // A key that fits is the key of the row that it writes.
 void check_key(const KeyForm& form, const std::string& part) {
   const KeyColumns columns{{{.name = "a", .form = form}, {.name = "b", .form = form}}};
@@ -300,6 +337,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   check_streams(text);
   check_greetings(text);
   check_own_sql(text);
+  check_cells(text);
   check_key_forms(text);
   check_postgres_addresses(text);
   ASSERT(from_hex(to_hex(text)) == text && from_hex(text).value_or("").size() <= text.size());

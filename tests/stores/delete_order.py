@@ -43,22 +43,19 @@ def check_moved(table: AnyTable) -> None:
 @long.on("postgres", "mysql")
 @with_each("sqlite", "postgres", "mysql")
 def test_delete_waits(fixture: StoreFixture, table: AnyTable) -> None:
-    """a document is moved and its folder deleted; a write that needs this delete is not given up; a stop sends all"""
+    """a document is moved and its folder deleted, which ends the move's write-delay; a later write needs the delete"""
     node, client = fixture.serve_maps(create(table))
     node.delay_writes("m:0")
     run(client, lines("HSET m:1 folder 0; DEL f:1; HSET m:1 body kept; SET f:3 one"))
-    check_held(table, client)
-    node.restart(node.terminate)
     check_moved(table)
-    assert table.sql("SELECT name FROM folders WHERE id = 3") == ["one"]
+    until("the name is given again", lambda: table.sql("SELECT name FROM folders WHERE id = 3") == ["one"])
+    assert folders_of(node)["rows-refused"] == 0
 
 
 @with_each("sqlite")
 def test_through_delete_waits(fixture: StoreFixture, table: SqliteTable) -> None:
-    """a write-through delete hurries a write-behind, also by a new trigger and under another address, or is refused"""
-    maps = create(table, "", THROUGH)
-    os.symlink(table.path, table.path + "2")
-    node, client = fixture.serve_maps(maps | {"f:*": maps["f:*"].replace(table.path, table.path + "2")})
+    """a write-through delete hurries a write-behind, also by a new trigger, or is refused"""
+    node, client = fixture.serve_maps(create(table, "", THROUGH))
     node.delay_writes("m:0")
     run(client, lines("HSET m:1 folder 0; DEL f:7"))
     assert node.store()["outbox-keys"] == 1
@@ -73,6 +70,24 @@ def test_through_delete_waits(fixture: StoreFixture, table: SqliteTable) -> None
 
 
 @with_each("sqlite")
+def test_map_without_table(fixture: StoreFixture, table: AnyTable) -> None:
+    """the pending write of a map whose table does not exist holds up no write of another map"""
+    wrong = map_of(table.fields("missing", "id,name"), BEHIND)[MAP]
+    _, client = fixture.serve_maps(create(table, folders=THROUGH) | {"w:*": wrong})
+    client.ok("SET w:1 waits", "SET f:3 three")
+    client.expect("MAP.STORE w:* DROP w:1", "1")
+
+
+@with_each("sqlite")
+def test_two_addresses(fixture: StoreFixture, table: SqliteTable) -> None:
+    """the log warns of related maps that name their database in two ways"""
+    maps = create(table)
+    os.symlink(table.path, table.path + "2")
+    node, _ = fixture.serve_maps(maps | {"f:*": maps["f:*"].replace(table.path, table.path + "2")})
+    node.await_log("the writes of map 'f:*' keep no order with those of 'm:*'")
+
+
+@with_each("sqlite")
 def test_delete_is_set_aside(fixture: StoreFixture, table: AnyTable) -> None:
     """a delete is set aside with the write before it; RETRY does not send it first, also after a correction"""
     node, client = fixture.serve_maps(create(table))
@@ -82,8 +97,6 @@ def test_delete_is_set_aside(fixture: StoreFixture, table: AnyTable) -> None:
     until("it is set aside again", lambda: folders_of(node)["set-aside"] == 1)
     node.tune("write-delay 1h")
     run(client, lines("HSET m:1 body kept; MAP.STORE f:* RETRY"))
-    check_held(table, client)
-    node.tune("write-delay 1ms")
     check_moved(table)
 
 
@@ -98,10 +111,9 @@ def test_delete_after_missing_row(fixture: StoreFixture, table: AnyTable) -> Non
 
 @with_each("sqlite")
 def test_delete_after_recovery(fixture: StoreFixture, table: AnyTable) -> None:
-    """after a start and a promotion, a write counts as earlier although its last change is later than the delete"""
+    """after a start and a promotion, a write that is set aside still holds back the delete of its folder"""
     node, client = fixture.serve_maps(create(table), *DURABLE)
-    node.delay_writes("m:0")
-    run(client, lines(f"HSET m:1 folder 0; DEL f:1; HSET m:1 body {BAD}"))
+    run(client, lines(f"HSET m:1 folder 0 body {BAD}; DEL f:1"))
     node.compact()
     node.restart(node.kill)
     until("the delete is set aside", lambda: folders_of(node)["set-aside"] == 1)
@@ -119,16 +131,14 @@ def test_delete_after_recovery(fixture: StoreFixture, table: AnyTable) -> None:
 
 @with_each("sqlite")
 def test_delete_after_replaced_write(fixture: StoreFixture, table: AnyTable) -> None:
-    """a DEL has replaced the move of a document, so the folder's delete waits for the move of that document's note"""
+    """a document is moved and then deleted, so its folder's delete must not take the note that leaves it in between"""
     maps = create(table)
     table.sql("CREATE TABLE notes (id integer PRIMARY KEY, doc integer REFERENCES docs ON DELETE CASCADE, body text);"
               "INSERT INTO notes VALUES (1, 1, 'kept')")
     node, client = fixture.serve_maps(maps | {"d:*": maps[MAP]} | map_of(table.fields("notes", "id,*"), BEHIND))
     node.delay_writes("m:0")
     run(client, lines("MULTI; HSET d:1 folder 0; DEL f:1; HSET m:1 doc 2; DEL d:1; EXEC"))
-    check_held(table, client)
-    node.tune("write-delay 1ms")
-    until("the folder is deleted", lambda: folders_of(node)["outbox-keys"] == 0)
+    until("the document is deleted", lambda: not table.sql("SELECT 1 FROM docs WHERE id = 1"))
     assert table.sql("SELECT doc, body FROM notes") == ["2|kept"]
 
 

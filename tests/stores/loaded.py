@@ -183,7 +183,7 @@ def test_new_columns_in_functions(fixture: StoreFixture, table: AnyTable) -> Non
         MAP.FCALL on_key MATCH m:[12] NORESULT ARGS HINCRBY quota -1 -> 2
         MAP.FCALL on_key MATCH j:* NORESULT ARGS JSON.NUMINCRBY $.n 1 -> 1
         FCALL command 0 HSET m:3 note x -> 1
-        FCALL command 0 HSETNX m:3 quota 0 -> *loaded again*""")
+        FCALL command 0 HSETNX m:3 quota 0 -> STORE *not stored*""")
     assert table.sql("SELECT note, quota FROM accounts WHERE id < '4' ORDER BY id") == ["|99", "|99", "x|100"]
     assert table.rows() == {"a": PRICES.replace("1", "2", 1)}
 

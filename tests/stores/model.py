@@ -1,9 +1,9 @@
-"""The rules of writing, in all orders.
+"""The rules of writing one row, in all orders.
 
-The database has folders and one document. Deleting the document's folder cascades, and a CHECK keeps its stock from
-going below zero. Each table has a followed map, and another writer uses SQL. A few events happen, which are writes and
-faults, with any number of other steps between them. The stock is the set of the writes that it adds up, so a row shows
-whose writes it has. The model checks the design, and runs none of the server's code.
+The database has one document, and a CHECK keeps its stock from going below zero. Its table has a followed map, and
+another writer uses SQL. A few events happen, which are writes and faults, with any number of other steps between them.
+The stock is the set of the writes that it adds up, so a row shows whose writes it has. The model checks the design, and
+runs none of the server's code. order_model.py has the rules for several rows.
 """
 from __future__ import annotations
 
@@ -16,11 +16,8 @@ from tests.harness.marks import unsanitized
 RULES = {
     "reload": "after a report the row is loaded again, also while a write is pending",
     "overlay": "all fields that have been pending since a load began are laid over its row",
-    "turns": "a write-through waits for an earlier one of its key",
+    "turns": "a write-through merges with no earlier one of its key",
     "doubt": "after an attempt of unknown outcome, a failure is reported as doubt",
-    "order": "a delete waits for the writes that were pending when it was made",
-    "recovery": "all recovered writes count as earlier than a delete",
-    "aside": "a delete is set aside with a write that it waits for, unless that has no row",
     "lone DEL": "a write-through DEL is never merged",
     "no revival": "a patch does not insert a row that it has loaded",
     "new column": "a write to a column that its key was loaded without loads the row again",
@@ -62,15 +59,13 @@ class State(NamedTuple):
     stored: Names = NONE
     is_unreported: bool = False
     deposed: Row | None = None  # what a former primary shows, which the loads still use
-    # The map of the documents.
+    # The map.
     key: Row | None = None
     lacks_column: bool = False  # of the key
     load: Load | None = None
     entry: Entry | None = None
     batch: Entry | None = None
     has_passed: bool | None = None  # the database's answer to the batch
-    # The map of the folders: the writes for which its pending delete waits.
-    delete: Names | None = None
     # What clients were told.
     acknowledged: Names = NONE
     refused: Names = NONE
@@ -110,8 +105,6 @@ def client_writes(s: State, rules: Rules) -> Steps:
         yield write(s, DEL, None)
     if DEL in s.past and (not s.is_through or s.entry is None or "lone DEL" not in rules):
         yield write(s, SET, Row(frozenset({SET})))
-    if MOVE in s.acknowledged and DEL not in s.past:
-        yield "DEL of the old folder", s._replace(delete=s.entry.writes if s.entry and "order" in rules else NONE)
 
 
 def outside_events(s: State, rules: Rules) -> Steps:
@@ -124,10 +117,7 @@ def outside_events(s: State, rules: Rules) -> Steps:
     if s.batch and s.entry:
         yield "the reply is lost", s._replace(entry=s.entry._replace(in_doubt=True), **NO_BATCH)
     # The successor fences, so the batch has committed by now, or never will.
-    kept = None if s.is_through else s.entry
-    earlier = kept.writes if kept and "recovery" in rules else NONE
-    yield "restart or failover", s._replace(entry=kept, delete=None if s.delete is None else earlier, **NO_KEY,
-                                            **NO_BATCH)
+    yield "restart or failover", s._replace(entry=None if s.is_through else s.entry, **NO_KEY, **NO_BATCH)
 
 
 def load_steps(s: State, rules: Rules) -> Steps:
@@ -177,10 +167,6 @@ def writer_steps(s: State, rules: Rules) -> Steps:
         yield "commit or refuse", commit(s, s.batch, rules)
     elif s.batch and s.entry:
         yield "settle", settle(s, s.entry, s.batch.writes, rules)._replace(**NO_BATCH)
-    pending = s.entry.writes if s.entry and (not s.entry.is_aside or (s.row and "aside" in rules)) else NONE
-    if s.delete is not None and not s.delete & pending:
-        destroys = s.row is not None and s.row.folder == "old"
-        yield "DELETE the folder", s._replace(delete=None, harm="a cascade destroys a moved row" if destroys else "")
 
 
 def steps(s: State, rules: Rules) -> Steps:

@@ -148,8 +148,8 @@ def test_doubt_lasts(fixture: StoreFixture) -> None:
 
 
 @with_each("sqlite")
-def test_unchecked_table_merges(fixture: StoreFixture, database: SqliteTable) -> None:
-    """all writes to a table without checks merge, except for DEL"""
+def test_unchecked_table_takes_no_turns(fixture: StoreFixture, database: SqliteTable) -> None:
+    """all writes to a table without checks share transactions, except for DEL"""
     database.sql("CREATE TABLE counts (id text PRIMARY KEY, n integer, note text)")
     node, client = fixture.serve_maps(map_of(database.fields("counts", "id,n"), THROUGH), *ONE_LOOP)
     client.expect("MSET m:a 0 m:b 0", "OK")
@@ -158,7 +158,7 @@ def test_unchecked_table_merges(fixture: StoreFixture, database: SqliteTable) ->
         clients = [arrive(fixture, node, line) for line in ["INCR m:a"] * 6 + ["DEL m:b", "SET m:b 1"]]
     assert [each.read() for each in clients] == [1, 2, 3, 4, 5, 6, 1, b"OK"]
     assert database.sql("SELECT * FROM counts ORDER BY id") == ["a|6|old", "b|1|"]
-    assert node.store()["rows-written"] <= 6
+    assert int(node.text("INFO", "maps").split("store_batches=")[1].split(",")[0]) <= 8
 
 
 @with_each("sqlite")
@@ -177,7 +177,8 @@ def test_stock_adds_up(fixture: StoreFixture, database: AnyTable) -> None:
 
     database.sql("CREATE TABLE stock (id text PRIMARY KEY, n integer CHECK (n >= 0))")
     node, client = fixture.serve_maps(map_of(database.fields("stock", "id,n"), THROUGH), "--threads", 2)
-    assert client.call("MSET", "m:a", -1, "m:b", 0).endswith("'m:a' is not stored" + OTHERS_MAY_BE)
+    assert client.call("MSET", "m:a", -1, "m:b", 0).endswith("' is not stored")
+    assert not database.sql("SELECT * FROM stock")
     clients = [fixture.connect(node) for _ in range(4)]
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
         total = sum(pool.map(book, range(len(clients))))

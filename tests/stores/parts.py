@@ -47,8 +47,8 @@ def test_ttl_leaves_value(fixture: StoreFixture, table: AnyTable) -> None:
     client.expect(f"PEXPIREAT m:a {in_hours(8)}", "1")
     assert table.rows() == {"a": "outside"}
     table.put({"a": "outside"}, late := in_hours(9))
-    client.expect("APPEND m:a er", "5")
-    assert (table.rows(), table.expiry("a")) == ({"a": "older"}, late)
+    client.expect("APPEND m:a er", "9")
+    assert (table.rows(), table.expiry("a")) == ({"a": "outsideer"}, late)
 
 
 @with_each("sqlite")
@@ -82,10 +82,13 @@ def test_new_rows(fixture: StoreFixture, table: AnyTable) -> None:
         DEL m:1 -> QUEUED
         HSET m:1 name one -> QUEUED
         EXEC -> [* 1]
-        HSET m:2 name two -> 1
+        MULTI -> OK
+        HSET m:2 name two -> QUEUED
+        EXPIRE m:2 86400 -> QUEUED
+        EXEC -> [* 1]
         HSET m:3 name three -> 1""")
     node.await_sent()
-    assert table.sql("SELECT * FROM people ORDER BY id") == ["1|one|||7", "2|two|||7", "3|three|||7"]
+    assert table.sql("SELECT name, city, grade FROM people ORDER BY id") == ["one||7", "two||7", "three||7"]
     for key in "123":
         client.expect(f"HMGET m:{key} city grade", "[None 7]")
 

@@ -121,7 +121,7 @@ def test_key_leaves_in_transaction(fixture: StoreFixture) -> None:
 
 
 def test_sweep_during_script(fixture: StoreFixture) -> None:
-    """a sweep that begins inside a script takes all of its writes, in their order"""
+    """a writer that wakes inside a script takes all of its writes, in their order"""
     store = fixture.own_store()
     node, client = fixture.serve(store, BEHIND)
     client.expect("GET m:none", "None")

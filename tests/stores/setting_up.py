@@ -1,10 +1,13 @@
 """From tables to maps: the script and the warnings of --check-config, and maps that name only their table."""
+import re
 import subprocess
 
-from tests.harness.fixtures.databases import MysqlTable, PostgresTable
+from tests.harness.fixtures.databases import MysqlTable, PostgresTable, SqliteTable, Table
 from tests.harness.fixtures.maps import Maps
 from tests.harness.fixtures.stores import BEHIND, THROUGH, StoreFixture, with_each
-from tests.harness.marks import unsanitized
+from tests.harness.marks import long, unsanitized
+from tests.harness.mysql import trigger_sql
+from tests.harness.pgbouncer import PgBouncer
 from tests.harness.requests import script
 
 GOOD = "the configuration is good\n"
@@ -83,7 +86,7 @@ def test_grants_and_warnings(fixture: StoreFixture, database: MysqlTable) -> Non
     """a user without any grant gets all in one script; hidden triggers, NOW() and few connections cause warnings"""
     database.sql(f"CREATE USER 'a-b' IDENTIFIED BY '{database.server.password}'; CREATE DATABASE shop;"
                  'CREATE TABLE shop."ö`;" (a int, b int, PRIMARY KEY (a, b))')
-    source = database.source.replace("admin@", "a-b@")
+    source = database.source.replace("admin@", "a-b@") + " ttl 1h"
     maps = maps_in(source, a=f"table people {THROUGH}", b="table people columns name", c="table texts",
                    d=f"table texts columns id,body {THROUGH}", e=f"table shop.ö`; {THROUGH}")
     set_up(fixture, database, maps)
@@ -91,8 +94,8 @@ def test_grants_and_warnings(fixture: StoreFixture, database: MysqlTable) -> Non
     assert "GRANT TRIGGER" in warnings(fixture, behind)
     database.sql("GRANT TRIGGER ON shop.* TO 'a-b'")
     assert "GRANT TRIGGER" not in warnings(fixture, behind)
-    database.sql("SET GLOBAL max_connections = 12")
-    assert "max_connections allows 12 connections" in warnings(fixture, maps)
+    database.sql("SET GLOBAL max_connections = 10")
+    assert "max_connections allows 10 connections" in warnings(fixture, maps)
     load = 'columns id,body load "SELECT id, body FROM texts WHERE id = $1 AND expires > {}"'.format
     said = warnings(fixture, maps_in(source, a=load("now()"), b=load("Current_Date"),
                                      c=load("'now()' + unix_timestamp() /* now() */"),
@@ -117,7 +120,59 @@ def test_risks(fixture: StoreFixture, database: PostgresTable) -> None:
                  "REVOKE ALL ON folder_n_seq FROM cache;"
                  "SELECT pg_create_physical_replication_slot('standby' || n) FROM generate_series(1, 30) n")
     said = warnings(fixture, maps)
-    for text in ("role cache allows 10 connections", "need up to 13,", "max_wal_senders allows 32",
+    for text in ("role cache allows 10 connections", "need up to 11,", "max_wal_senders allows 32",
                  "max_replication_slots allows 32", "need up to 1, other programs hold 30", "synchronous_commit is off",
                  "without GRANT USAGE ON SEQUENCE public.folder_n_seq TO cache;"):
         assert text in said, (text, said)
+
+
+@unsanitized
+@long.on("mysql")
+@with_each("postgres", "mysql", "sqlite")
+def test_side_effects(fixture: StoreFixture, database: Table) -> None:
+    """the check warns of a map that a cascade or a trigger can change, unless it has a ttl"""
+    def warned(**fields: str) -> list[str]:
+        return re.findall(r"map '(\w+):\*' may serve old rows", warnings(fixture, maps_in(database.source, **fields)))
+
+    database.sql("CREATE TABLE posts (id integer PRIMARY KEY, n integer); CREATE TABLE comments (id integer"
+                 " PRIMARY KEY, post integer, FOREIGN KEY (post) REFERENCES posts (id) ON DELETE CASCADE)")
+    posts, comments = f"table posts {THROUGH}", f"table comments {THROUGH}"
+    assert warned(post=posts, comment=comments, read="table comments", timed="table comments ttl 1m",
+                  other="table texts") == ["comment", "read"]
+    assert warned(post="table posts", comment=comments) == []
+    count, when = "UPDATE posts SET n = n + 1 WHERE id = NEW.post", "AFTER INSERT ON comments"
+    if isinstance(database, PostgresTable):
+        database.sql(f"CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {count}; RETURN NULL; END';"
+                     f"CREATE TRIGGER bump {when} FOR EACH ROW EXECUTE FUNCTION bump()")
+    elif isinstance(database, MysqlTable):
+        database.sql(trigger_sql("bump", when, count))
+    elif isinstance(database, SqliteTable):
+        database.connection.execute(f"CREATE TRIGGER bump {when} BEGIN {count}; END")
+    assert warned(post="table posts", comment=f"{comments} ttl 1m") == ["post"]
+
+
+@with_each("sqlite")
+def test_side_effects_at_start(fixture: StoreFixture, database: Table) -> None:
+    """the server logs that warning once, also of a map that does not write"""
+    database.sql("CREATE TABLE cars (id integer PRIMARY KEY, owner integer REFERENCES people ON DELETE SET NULL)")
+    node, client = fixture.serve_maps(maps_in(database.source, person=f"table people {THROUGH}", car="table Cars",
+                                              timed="table cars ttl 1m", text=f"table texts {THROUGH}"))
+    node.await_log("map 'car:*' may serve old rows")
+    client.ok("HMSET text:1 body a", "HMSET person:1 name a")
+    assert node.log().count("may serve old rows") == 1
+
+
+@unsanitized
+@with_each("postgres")
+def test_pooler_limit(fixture: StoreFixture, database: PostgresTable) -> None:
+    """the maps count against a pooler's pool, whose size is read if its console is open"""
+    def said(pooler: PgBouncer, count: int, more: str = "") -> str:
+        source = database.source.replace(f"port={database.server.port}", f"port={pooler.port}")
+        fields = {f"m{number}": f"table texts {THROUGH} {more.format(number)}" for number in range(count)}
+        return warnings(fixture, maps_in(source, **fields))
+
+    with PgBouncer(database.server, "transaction", "default_pool_size = 10", "stats_users = postgres") as pooler:
+        assert said(pooler, 2) == ""
+        assert re.search("pool_size for postgres@postgres allows 10 connections .* need up to 11,", said(pooler, 3))
+    with PgBouncer(database.server, "session") as pooler:
+        assert re.search("default allows 20 connections .* need up to 22,", said(pooler, 6, "store-writer w{}"))

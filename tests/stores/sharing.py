@@ -1,10 +1,11 @@
 """Maps with one address share cobnut-store and its connections, and do not hold up each other's loads."""
 from __future__ import annotations
 
+import contextlib
 import shlex
 
 from tests.harness import Client, until
-from tests.harness.fixtures.databases import PostgresTable, RemoteTable, SqliteTable
+from tests.harness.fixtures.databases import MysqlTable, PostgresTable, RemoteTable, SqliteTable
 from tests.harness.fixtures.stores import MAP, THROUGH, StoreFixture, map_of, with_each
 from tests.harness.marks import long
 from tests.harness.postgres import has_ended
@@ -58,9 +59,36 @@ def test_slow_maps(fixture: StoreFixture, database: PostgresTable) -> None:
 
     until("the slow maps wait", miss_all)
     assert client.call("MGET", *(f"{name[:-1]}1" for name in quick)) == [b"text"] * len(quick)
-    assert int(watcher.run(SESSIONS)[0]) <= 9
+    until("no further session is open", lambda: int(watcher.run(SESSIONS)[0]) <= 9)
     holder.run("COMMIT")
     assert all(each.read() is None for each in waiting)
+
+
+@long.on("mysql")
+@with_each("postgres", "mysql")
+def test_many_slow_maps(fixture: StoreFixture, database: PostgresTable | MysqlTable) -> None:
+    """any number of maps whose table is locked leave a connection to the others, and give theirs up afterwards"""
+    is_postgres = isinstance(database, PostgresTable)
+    sessions = SESSIONS if is_postgres else "SELECT count(*) FROM information_schema.processlist WHERE user = 'admin'"
+    locked = "wait_event_type = 'Lock'" if is_postgres else "state LIKE '%metadata lock'"
+    database.put({"1": "text"})
+    slow = {f"slow{number}:*": patient(database.fields("people", "id,name")) for number in range(14)}
+    node, client = fixture.serve_maps(slow | map_of(database.fields()))
+    assert not any(client.call("MGET", *(f"{name[:-1]}0" for name in slow)))
+    waiting: list[Client] = []
+    with contextlib.ExitStack() as lock:
+        if isinstance(database, PostgresTable):
+            holder = SqlSession(database.server.address(), database.server.password)
+            lock.enter_context(contextlib.closing(holder)).run("BEGIN; LOCK people")
+        else:
+            lock.enter_context(database.server.holding("LOCK TABLES people WRITE"))
+        for count in (9, 14):
+            waiting += [fixture.begin(node, f"GET {name[:-1]}1") for name in list(slow)[len(waiting):count]]
+            until("the slow maps wait", lambda: int(database.sql(f"{sessions} AND {locked}")[0]) >= count)
+            client.expect("MAP.EVICT m:1", "*")
+            client.expect("GET m:1", "text")
+    assert all(each.read() is None for each in waiting)
+    until("no further session is open", lambda: int(database.sql(sessions)[0]) <= 9)
 
 
 @long.on("mysql")

@@ -7,30 +7,31 @@ from tests.harness.mysql import trigger_sql
 from tests.harness.requests import fill, names
 
 
-def delay(table: RemoteTable, event: str, condition: str) -> None:
-    """The statement for the row `slow` goes on while the condition holds."""
+def delay_delete(table: RemoteTable, condition: str) -> None:
+    """The DELETE of the row `slow` goes on while the condition holds."""
     condition = f"OLD.id = 'slow' AND {condition}"
     if isinstance(table, MysqlTable):
         loop = f"WHILE {condition} DO DO SLEEP(0.02); END WHILE"
-        table.sql(trigger_sql(f"on_{event}", f"AFTER {event} ON texts", loop))
+        table.sql(trigger_sql("on_delete", "AFTER DELETE ON texts", loop))
     else:
-        table.sql(f"CREATE FUNCTION on_{event}() RETURNS trigger LANGUAGE plpgsql AS"
+        table.sql("CREATE FUNCTION on_delete() RETURNS trigger LANGUAGE plpgsql AS"
                   f" $$ BEGIN WHILE {condition} LOOP PERFORM pg_sleep(0.02); END LOOP; RETURN NULL; END $$;"
-                  f"CREATE TRIGGER on_{event} AFTER {event} ON texts FOR EACH ROW EXECUTE FUNCTION on_{event}()")
+                  "CREATE TRIGGER on_delete AFTER DELETE ON texts FOR EACH ROW EXECUTE FUNCTION on_delete()")
 
 
-@long.on("mysql")
-@with_each("postgres", "mysql")
+@with_each("postgres")
 def test_slow_write(fixture: StoreFixture, table: RemoteTable) -> None:
     """other keys pass a slow write, the next change of its own key does not, and a successor ends it"""
     table.put({"slow": 0})
     is_closed = "EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = 'gate')"  # takes no lock
-    delay(table, "UPDATE", f"NEW.body = 'waits' AND {is_closed}")
+    # With a trigger, the other keys would keep their order behind it.
+    table.sql("CREATE FUNCTION passes(body text) RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN"
+              f" WHILE body = 'waits' AND {is_closed} LOOP PERFORM pg_sleep(0.02); END LOOP; RETURN true; END $$;"
+              "ALTER TABLE texts ADD CHECK (passes(body))")
     node, client = fixture.serve(table, BEHIND)
     client.expect("GET m:slow", "0")
     node.tune("store-timeout 1s")
-    joined = ("SELECT 1 FROM information_schema.processlist WHERE IS_USED_LOCK(CONCAT('cobnut-joined', id))"
-              if isinstance(table, MysqlTable) else "SELECT 1 FROM pg_locks WHERE objsubid = 1 HAVING count(*) = 2")
+    joined = "SELECT 1 FROM pg_locks WHERE objsubid = 1 HAVING count(*) = 2"
 
     def pass_slow_write(value: str) -> None:
         table.sql("CREATE SCHEMA gate")
@@ -62,8 +63,8 @@ def test_slow_write(fixture: StoreFixture, table: RemoteTable) -> None:
 def test_slow_delete(fixture: StoreFixture, table: RemoteTable) -> None:
     """a DEL of 15 s ends, and meanwhile no write-through of another key runs into its timeout (30 s)"""
     table.put({"slow": 0})
-    delay(table, "DELETE", "SYSDATE() < NOW() + INTERVAL 15 SECOND" if isinstance(table, MysqlTable) else
-          "clock_timestamp() < now() + interval '15 s'")
+    delay_delete(table, "SYSDATE() < NOW() + INTERVAL 15 SECOND" if isinstance(table, MysqlTable) else
+                 "clock_timestamp() < now() + interval '15 s'")
     node, client = fixture.serve(table, f"{THROUGH} store-timeout 8s")
     fixture.begin(node, "DEL m:slow")
     node.await_store(outbox_keys=1)

@@ -10,14 +10,15 @@ from tests.harness.runner import positive, tests_in, with_seeds
 from tests.harness.suites import SANITIZERS
 
 from . import (children, clusters, delete_order, failures, handovers, hosts, isolation, loaded, map_rules, membership,
-               model, outcomes, parts, races, reading, real_databases, replicas, restarts, safety, setting_up, sharing,
-               slow_keys, stops, successors, upgrades, waiting, walks, web_servers, writing)
+               model, new_rows, order, order_model, outcomes, parts, races, reading, real_databases, redis_stores,
+               replicas, restarts, safety, setting_up, sharing, slow_keys, stops, successors, upgrades, waiting, walks,
+               web_servers, writing)
 from .twin.scenarios import SEEDED_TWINS, SHORT_TWINS
 
 SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters, children,
                              web_servers, isolation, parts, successors, waiting, membership, stops, real_databases,
                              map_rules, handovers, delete_order, hosts, loaded, outcomes, setting_up, sharing,
-                             slow_keys, upgrades, model))
+                             slow_keys, upgrades, redis_stores, model, new_rows, order, order_model))
 SCENARIOS |= {"random_walk": walks.random_walk} | SHORT_TWINS | SEEDED_TWINS
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=75, sanitizers=SANITIZERS, packages="check stores",
               first_if_whole="store_program")
@@ -25,8 +26,8 @@ SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=75, sanitizers=SANITIZERS, pac
 
 def main() -> int:
     runner = Runner(SUITE)
-    runner.add_old_binary("a release without stores for old_release, one with stores for released_version, or 0.4.0 "
-                          "for half_upgraded; may be repeated", repeats=True)
+    runner.add_old_binary("a release without stores for old_release, one with stores for released_version, or 0.5.0 "
+                          "for the scenarios of upgrades.py; may be repeated", repeats=True)
     runner.add_argument("--rounds", type=positive, default=30, help="of random_walk; default: %(default)s")
     runner.add_argument("--trials", type=positive, default=6, help="of each long twin; default: %(default)s")
     runner.add_argument("--seed", type=int, default=1, help="of the first round or trial; default: %(default)s")

@@ -1,21 +1,23 @@
-"""A cluster in which some nodes still run --old-binary, version 0.4.0."""
+"""Outboxes that pass between this server and --old-binary, which is version 0.4.0 or 0.5.0."""
 from typing import cast
 from unittest import SkipTest
 
 from tests.harness import until
 from tests.harness.cluster import QUICK_FAILOVER
-from tests.harness.fixtures.databases import PostgresTable, RemoteTable
+from tests.harness.fixtures.databases import BAD, AnyTable, PostgresTable, RemoteTable
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import BEHIND, THROUGH, StoreFixture, StoreNode, with_each
 from tests.harness.marks import long
 from tests.harness.migrations.one_slot import TAG
 from tests.harness.mysql import in_mysql
 from tests.harness.programs import version
-from tests.harness.requests import script
+from tests.harness.requests import run, script
 from tests.harness.resp import is_error
 from tests.harness.stores import facts
 
-RELEASE = "0.4.0"
+from .chain import Chain, new_rows
+from .order import with_each_sql
+
 SCHEMA = f"""
 CREATE TABLE folders (id text PRIMARY KEY, name text);
 CREATE TABLE notes (id text PRIMARY KEY, folder text, edits integer, body text,
@@ -79,6 +81,23 @@ class Application:
                         str(int(not deletes_folder))], (turn, version(node.program), rows)
 
 
+def released(fixture: StoreFixture, *versions: str) -> str:
+    for program in fixture.old_binaries:
+        if any(each in version(program) for each in versions):
+            return program
+    raise SkipTest(f"it needs version {' or '.join(versions)} as --old-binary")
+
+
+def hand_over(fixture: StoreFixture, master: StoreNode, backup: StoreNode, is_killed: bool) -> None:
+    if is_killed:
+        fixture.kill(master)
+        until(f"{backup.name} has taken over", backup.is_master)
+        fixture.revive(master)
+    else:
+        fixture.fail_over(backup)
+    await_backup(fixture, backup)
+
+
 def await_backup(fixture: StoreFixture, master: StoreNode) -> None:
     fixture.settle()
     wanted = {"cluster_backups_missing": "0", "cluster_roster_settled": "1"}
@@ -89,25 +108,17 @@ def await_backup(fixture: StoreFixture, master: StoreNode) -> None:
 @with_each("postgres", "mysql")
 def test_half_upgraded(fixture: StoreFixture, table: RemoteTable) -> None:
     """an outbox passes between --old-binary and this server in both directions, by handovers, kills and the log"""
-    released = next((program for program in fixture.old_binaries if RELEASE in version(program)), "")
-    if not released:
-        raise SkipTest(f"it needs version {RELEASE} as --old-binary")
+    old = released(fixture, "0.4.0", "0.5.0")
     application = Application(fixture, table)
-    fixture.programs = [released, fixture.binary]
+    fixture.programs = [old, fixture.binary]
     fixture.flags += ["--backup-count", "1", *QUICK_FAILOVER, *DURABLE]
     master, _, _, backup = cast(list[StoreNode], fixture.form(replicas=1))
     for is_killed in (False, False, True, True):
         await_backup(fixture, master)
-        keeps_order = backup.program == fixture.binary  # version 0.4.0 may send the delete first
+        keeps_order = "0.4.0" not in version(backup.program)  # that may send the delete first
         application.fill_outbox(master, deletes_folder=keeps_order)
-        if is_killed:
-            fixture.kill(master)
-            until(f"{backup.name} has taken over", backup.is_master)
-            fixture.revive(master)
-        else:
-            fixture.fail_over(backup)
+        hand_over(fixture, master, backup, is_killed)
         master, backup = backup, master
-        await_backup(fixture, master)
         application.check_rows(master, deletes_folder=keeps_order)
 
     application.fill_outbox(master, deletes_folder=True)
@@ -118,3 +129,127 @@ def test_half_upgraded(fixture: StoreFixture, table: RemoteTable) -> None:
         fixture.revive(node)
     fixture.settle()
     application.check_rows(master if master.is_master() else backup, deletes_folder=True)
+
+
+def fill_related(chain: Chain, levels: int = 3) -> None:
+    """A dead letter, new rows in so many tables, counters, and deletes that must wait for a move."""
+    chain.await_health()
+    chain.reset()
+    chain.write(f"HSET a:2 v {BAD}")
+    chain.await_sent(set_aside=1)
+    chain.hold()
+    chain.write(";".join(["HINCRBY c:1 n 1", "HINCRBY b:2 n 1", *new_rows(10)[:levels], "HSET c:1 p 2", "DEL a:1",
+                          "DEL c:2", "HINCRBY b:2 n 2"]))
+    assert chain.total("outbox-keys") == 5 + levels
+
+
+def check_related(chain: Chain, levels: int = 3) -> None:
+    """It corrects the dead letter."""
+    chain.release()
+    if levels < 3:  # version 0.5.0 may set a delete aside for the dead letter while it lacks a catalog
+        until("all writes were tried", lambda: chain.total("outbox-keys") == chain.total("set-aside"))
+        chain.client.call("MAP.STORE", chain.name("c"), "RETRY")
+    chain.await_sent(set_aside=1)
+    chain.expect("SELECT id, v FROM a", "2|old", "10|new")
+    chain.expect("SELECT id, p, n FROM b", "2|2|13", "3|2|10", "10|10|")
+    chain.expect("SELECT id, p, n FROM c", "1|2|11", *["10|10|"] * (levels - 2))
+    chain.write("HSET a:2 v good")
+    chain.await_sent()
+    chain.expect("SELECT v FROM a", "good", "new")
+
+
+def serve_released(chain: Chain, *flags: object) -> StoreNode:
+    program = released(chain.fixture, "0.5.0")
+    chain.use(cast(StoreNode, chain.fixture.server(chain.maps(), "--save", "", *flags, program=program)))
+    return chain.node
+
+
+def upgrade(chain: Chain) -> None:
+    chain.node.kill()
+    chain.node.program = chain.fixture.binary
+    chain.node.start()
+    chain.use(chain.node)
+
+
+@with_each_sql
+def test_released_log(fixture: StoreFixture, table: AnyTable) -> None:
+    """the outboxes of related tables in a log of version 0.5.0 are sent whole, also after its compaction"""
+    chain = Chain(fixture, table)
+    for compacts in (False, True):
+        node = serve_released(chain, *DURABLE)
+        fill_related(chain)
+        if compacts:
+            node.compact()
+        upgrade(chain)
+        check_related(chain)
+        node.terminate()
+        node.kill()
+
+
+@with_each_sql
+def test_released_dump(fixture: StoreFixture, table: AnyTable) -> None:
+    """the outboxes of related tables in a dump.rdb of version 0.5.0 are set aside, and sent whole after RETRY"""
+    chain = Chain(fixture, table)
+    serve_released(chain)
+    fill_related(chain)
+    chain.client.ok("SAVE")
+    upgrade(chain)
+    chain.await_sent(set_aside=8)
+    chain.hold()
+    # A delete that is retried before the move which it must follow is set aside again.
+    for _ in range(2):
+        run(chain.client, [("MAP.STORE", chain.name(name), "RETRY") for name in "abc"])
+        chain.release()
+        until("all writes were tried", lambda: chain.total("outbox-keys") == chain.total("set-aside"))
+    check_related(chain)
+
+
+@long
+@with_each("postgres", "mysql")
+def test_half_upgraded_related(fixture: StoreFixture, table: RemoteTable) -> None:
+    """the outboxes of related tables pass between version 0.5.0 and this server in both directions, by two failovers"""
+    fixture.programs = [released(fixture, "0.5.0"), fixture.binary]
+    chain = Chain(fixture, table, TAG)
+    fixture.flags += ["--backup-count", "1", *QUICK_FAILOVER, *DURABLE]
+    fixture.flags += [word for name, fields in chain.maps().items() for word in ("--map", f"{name} {fields}")]
+    master, _, _, backup = cast(list[StoreNode], fixture.form(replicas=1))
+    await_backup(fixture, master)
+    for turn, is_killed in enumerate((False, False, True, True)):
+        levels = 2 if turn % 2 else 3  # version 0.5.0 may give up on a third
+        chain.use(master)
+        fill_related(chain, levels)
+        hand_over(fixture, master, backup, is_killed)
+        master, backup = backup, master
+        chain.use(master)
+        check_related(chain, levels)
+
+
+@with_each_sql
+def test_released_fence(fixture: StoreFixture, table: AnyTable) -> None:
+    """version 0.5.0 and this server find each other's names taken, and RETRY takes them, in both directions"""
+    chain = Chain(fixture, table)
+    old = serve_released(chain)
+    chain.await_health()
+    new, _ = fixture.serve_maps(chain.maps())
+
+    def await_state(state: str) -> None:
+        until(f"all maps are {state}", lambda: all(chain.store(name)["state"] == state for name in chain.columns))
+
+    for number, (loser, winner) in enumerate([(old, new), (new, old)]):
+        chain.use(loser)
+        chain.hold()
+        chain.write("HSET a:1 v stale; HSET b:1 v stale")
+        chain.use(winner)
+        await_state("fenced")
+        for name in "ab":
+            chain.client.call("MAP.STORE", chain.name(name), "DROP", f"{name}:1")
+        run(chain.client, [("MAP.STORE", chain.name(name), "RETRY") for name in chain.columns])
+        await_state("up")
+        chain.release()
+        chain.write(f"HSET a:1 v won{number}; HSET b:1 v won{number}")
+        chain.await_sent()
+        chain.use(loser)
+        chain.delay("1ms", "a", "b")
+        await_state("fenced")
+        chain.await_sent(set_aside=2)
+        chain.expect("SELECT a.v, b.v FROM a, b WHERE a.id = 1 AND b.id = 1", f"won{number}|won{number}")

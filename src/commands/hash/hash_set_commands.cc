@@ -3,9 +3,12 @@
 #include <string>
 
 #include "base/numbers.h"
+#include "commands/decimal_columns.h"
 #include "commands/families.h"
 #include "commands/hash/hash_support.h"
+#include "commands/hash/row_defaults.h"
 #include "commands/listpack_reply.h"
+#include "executor/stores/new_rows.h"
 
 namespace cobnut {
 namespace {
@@ -21,8 +24,9 @@ std::optional<size_t> set_fields(Context& cx, Args args) {
   if (!type_or_absent(cx, found, Type::kHash)) return std::nullopt;
   const std::span<const Bytes> argv = args.argv().subspan(2);
   HashEdit hash = hash_edit(cx, key, found);
+  const RowDefaults defaults(cx, key, found);
   size_t added = 0;
-  if (!found) {
+  if (!found && !defaults) {
     const std::optional<HashEdit::Set> created = hash.create(argv, Event::kHset, &added);
     if (created == HashEdit::Set::kNoMemory) {
       cx.reply.error(err::kOutOfMemory);
@@ -40,7 +44,7 @@ std::optional<size_t> set_fields(Context& cx, Args args) {
     }
     added += done == HashEdit::Set::kAdded;
   }
-  if (!hash_committed(cx, hash, {Event::kHset})) return std::nullopt;
+  if (!defaults.commit(cx, key, hash, Event::kHset)) return std::nullopt;
   return added;
 }
 
@@ -59,10 +63,11 @@ void cmd_hsetnx(Context& cx, Args args) {
   if (!type_or_absent(cx, found, Type::kHash)) return;
   HashEdit hash = hash_edit(cx, key, found);
   if (hash.value(args[2])) return cx.reply.integer(0);
+  const RowDefaults defaults(cx, key, found);
   if (hash.set(args[2], args[3]) == HashEdit::Set::kNoMemory) {
     return cx.reply.error(err::kOutOfMemory);
   }
-  if (hash_committed(cx, hash, {Event::kHset})) cx.reply.integer(1);
+  if (defaults.commit(cx, key, hash, Event::kHset)) cx.reply.integer(1);
 }
 
 void cmd_hdel(Context& cx, Args args) {
@@ -74,16 +79,18 @@ void cmd_hdel(Context& cx, Args args) {
   int64_t erased = 0;
   for (Bytes field : args.argv().subspan(2)) erased += hash.erase(field) ? 1 : 0;
   if (erased > 0 && !hash_committed(cx, hash, {Event::kHdel})) return;
+  // Only a change reaches the store.
+  const bool changes_row = erased == 0 && cx.server.write_guards.has(WriteGuard::kStores) &&
+                           row_may_have_field(cx, args);
+  if (changes_row && !hash_committed(cx, hash, {Event::kNone})) return;
   cx.reply.integer(erased);
 }
 
 // The field's new value, its deadline kept. False: an error is replied.
-bool store_count(Context& cx, HashEdit& hash, Bytes field, Bytes value, Event event) {
-  if (hash.set(field, value, HashEdit::kKeepDeadline) == HashEdit::Set::kNoMemory) {
-    cx.reply.error(err::kOutOfMemory);
-    return false;
-  }
-  return hash_committed(cx, hash, {event});
+bool set_count(Context& cx, HashEdit& hash, Bytes field, Bytes value) {
+  if (hash.set(field, value, HashEdit::kKeepDeadline) != HashEdit::Set::kNoMemory) return true;
+  cx.reply.error(err::kOutOfMemory);
+  return false;
 }
 
 void cmd_hincrby(Context& cx, Args args) {
@@ -93,8 +100,12 @@ void cmd_hincrby(Context& cx, Args args) {
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kHash)) return;
   HashEdit hash = hash_edit(cx, key, found);
+  const RowDefaults defaults(cx, key, found);
+  std::string start;
+  if (defaults && !defaults.find_start(cx, args[2], &start)) return;
   int64_t count = 0;
-  if (const std::optional<HashText> value = hash.value(args[2])) {
+  if (const std::optional<HashText> value =
+          defaults ? HashText{.bytes = start} : hash.value(args[2])) {
     const std::optional<int64_t> number =
         value->is_integer ? value->integer : parse_int(value->bytes);
     if (!number) return cx.reply.error(err::kHashNotInteger);
@@ -105,7 +116,8 @@ void cmd_hincrby(Context& cx, Args args) {
   }
   char digits[kIntTextMax];
   const Bytes text(digits, format_int(count, digits));
-  if (store_count(cx, hash, args[2], text, Event::kHincrby)) cx.reply.integer(count);
+  if (set_count(cx, hash, args[2], text) && defaults.commit(cx, key, hash, Event::kHincrby))
+    cx.reply.integer(count);
 }
 
 void cmd_hincrbyfloat(Context& cx, Args args) {
@@ -116,8 +128,12 @@ void cmd_hincrbyfloat(Context& cx, Args args) {
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kHash)) return;
   HashEdit hash = hash_edit(cx, key, found);
+  const RowDefaults defaults(cx, key, found);
+  std::string start;
+  if (defaults && !defaults.find_start(cx, args[2], &start)) return;
   long double count = 0;
-  if (const std::optional<HashText> value = hash.value(args[2])) {
+  const std::optional<HashText> value = defaults ? HashText{.bytes = start} : hash.value(args[2]);
+  if (value) {
     const std::optional<long double> number = value->is_integer
                                                   ? static_cast<long double>(value->integer)
                                                   : parse_long_double(value->bytes);
@@ -126,8 +142,13 @@ void cmd_hincrbyfloat(Context& cx, Args args) {
   }
   count += *increment;
   if (std::isnan(count) || std::isinf(count)) return cx.reply.error(err::kIncrementNotFinite);
-  const std::string text = format_long_double(count);
-  if (store_count(cx, hash, args[2], text, Event::kHincrbyfloat)) cx.reply.bulk(text);
+  const std::optional<int> scale = decimal_scale(cx, key, args[2]);
+  char digits[kIntTextMax];
+  const std::string text =
+      scale ? decimal_sum(value ? value->text(digits) : "0", args[3], *scale, count)
+            : format_long_double(count);
+  if (set_count(cx, hash, args[2], text) && defaults.commit(cx, key, hash, Event::kHincrbyfloat))
+    cx.reply.bulk(text);
 }
 
 void record_float(Context& cx, Args args, const Key& key, Found found) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/store_protocol.h"
 #include "cluster/runtime/group_data.h"
 #include "commands/testing/test_server.h"
 #include "executor/stores/loaded_rows.h"
@@ -20,8 +21,9 @@ namespace {
 constexpr char kWaitsForStore[] = "";  // a request that waits has no reply
 
 struct StoredMap {
-  explicit StoredMap(StoreWrite write = StoreWrite::kBehind, const char* columns = kStringColumns)
-      : store(add_store(server, write, columns)) {
+  explicit StoredMap(StoreWrite write = StoreWrite::kBehind, const char* columns = kStringColumns,
+                     bool inserts = true)
+      : store(add_store(server, write, columns, false, inserts)) {
     store.taken_over.store(0);
   }
 
@@ -65,6 +67,22 @@ struct StoredHashes : StoredMap {
   StoredHashes() : StoredMap(StoreWrite::kBehind, kHashColumns) {}
 };
 
+struct WithDefaults : StoredHashes {
+  WithDefaults() {
+    using Default = CatalogColumn::Default;
+    store.set_catalog({.columns = {{"name"},
+                                   {"credits", false, Default::kConstant, "100"},
+                                   {"role", false, Default::kConstant, "user"},
+                                   {"serial", false, Default::kComputed},
+                                   {"price", false, Default::kConstant, "5200.00", true, 2},
+                                   {"exact", false, Default::kNull, "", true}}});
+  }
+};
+
+struct NeverInserting : StoredMap {
+  NeverInserting() : StoredMap(StoreWrite::kBehind, kHashColumns, false) {}
+};
+
 struct WrittenThrough : StoredMap {
   WrittenThrough() : StoredMap(StoreWrite::kThrough) {}
   std::string run(const std::string& line, RequestWait& wait) {
@@ -74,8 +92,9 @@ struct WrittenThrough : StoredMap {
   // As the writer does while writes are paused: the entry stays.
   void note_refused(Bytes key) {
     outbox_of(key).edit(Key(key), [](OutboxEntry& own) {
-      own.refusal = "no";
-      if (own.give_up(own.number, own.refusal)) own.answer = OutboxEntry::Answer::kRefused;
+      own.outcome = {"no", true};
+      own.settle_tickets(own.number, own.outcome);
+      own.answer = OutboxEntry::Answer::kRefused;
     });
   }
 };
@@ -265,6 +284,137 @@ TEST_CASE_FIXTURE(StoredMap, "O16: a busy key needs its row once the store has i
   CHECK(change.needs_row());
 }
 
+TEST_CASE_FIXTURE(StoredHashes,
+                  "O19: a write knows the value that it has built on, until one is set") {
+  run_with_row("hincrby m:a x 5", {StoreRow::Kind::kHash, {"x", "1"}});
+  run("hincrby m:a x 5");
+  run("hsetnx m:a y 1");
+  const auto basis = [&](Bytes field) { return entry("m:a").change->basis_of(field); };
+  CHECK((basis("x")->old == "1" && basis("x")->is_sum));
+  CHECK((!basis("y")->old && !basis("y")->is_sum));
+  run("hset m:a x 7");
+  run("hincrby m:a x 1");
+  CHECK(basis("x") == nullptr);
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O15: a full outbox merges changes that it would keep apart") {
+  run("mset m:a 1 m:b 1");
+  run("mset m:a 2 m:b 2");
+  CHECK(entry("m:a").steps.size() == 2);
+  store.queue_keys.store(4);
+  CHECK(run("mset m:a 3 m:b 3") == "+OK");
+  CHECK(entry("m:a").steps.size() == 2);
+  CHECK(store.forced_merges.load() == 2);
+}
+
+TEST_CASE_FIXTURE(NeverInserting, "O16: a map that never inserts refuses to make a row") {
+  const auto is_refused = [](const std::string& reply) {
+    return reply.starts_with("-STORE") && reply.find("never inserts") != Bytes::npos;
+  };
+  CHECK(is_refused(run_with_row("hincrby m:a x 1", {})));
+  CHECK(is_refused(run("hset m:a x 1")));
+  CHECK(run("hdel m:a x") == ":0");
+  CHECK(run("expire m:a 10") == ":0");
+  CHECK(server.stores.outbox_keys() == 0);
+  CHECK(run_with_row("hset m:b x 1", {StoreRow::Kind::kHash}) == ":1");  // all its fields are NULL
+  CHECK(entry("m:b").change->needs_row());
+  CHECK(run("del m:b") == ":1");
+  CHECK(is_refused(run("hset m:b x 1")));
+}
+
+TEST_CASE_FIXTURE(WithDefaults, "O17: a script writes a key of unknown age, but no new column") {
+  run_with_row("hget m:a name", {StoreRow::Kind::kHash, {"name", "a"}});
+  server.shards.of(key_position("m:a")).origins.set("m:a", {});
+  store.old_columns = {"name", "credits", "role"};
+  store.new_columns = {"grade"};
+  node.client.never_waits = true;
+  CHECK(run("hincrby m:a credits 1") == ":1");
+  CHECK(run("hincrby m:a grade 1").find("loaded again") != Bytes::npos);
+  CHECK(run("hdel m:a role") == ":0");
+  CHECK(changed_fields("m:a") == "creditsrole");
+}
+
+TEST_CASE_FIXTURE(WithDefaults, "O21: a new row's key has the constant defaults, unnamed") {
+  SUBCASE("HSET") { CHECK(run_with_row("hset m:a name a role user", {}) == ":2"); }
+  SUBCASE("HSETNX") { CHECK(run_with_row("hsetnx m:a role user", {}) == ":1"); }
+  SUBCASE("HINCRBY") { CHECK(run_with_row("hincrby m:a price 1", {}) == ":5201"); }
+  SUBCASE("after a DEL") {
+    run("del m:a");
+    CHECK(run("hset m:a name a") == ":1");
+  }
+  CHECK(!entry("m:a").change->fields.contains("credits"));
+  CHECK(!entry("m:a").change->needs_row());
+  run("map.evict m:a");
+  CHECK(run("hincrby m:a credits -1") == ":99");
+  CHECK(run("hdel m:a role") == ":1");
+  CHECK(entry("m:a").change->fields.contains("role"));
+}
+
+TEST_CASE_FIXTURE(WithDefaults, "O21: the defaults stay if the row is loaded before its insert") {
+  const Key key("m:a");
+  run_with_row("hset m:a name a", {});
+  drop_row(server.shards.of(key.position), key);
+  CHECK(run_with_row("hincrby m:a credits -1", {}) == ":99");
+}
+
+TEST_CASE_FIXTURE(WithDefaults, "O21: a row of NULLs and a replayed command get no defaults") {
+  CHECK(run_with_row("hincrby m:a credits -1", {StoreRow::Kind::kHash}) == ":-1");
+  CHECK(run("hdel m:a credits") == ":1");
+  CHECK(run("hincrby m:a credits -1") == ":-1");
+  run("del m:a");
+  node.client.replays = true;
+  run("hset m:a name a");
+  CHECK(run("hlen m:a") == ":1");
+}
+
+TEST_CASE_FIXTURE(WithDefaults, "O21: a write does not take a computed default for NULL") {
+  const auto is_refused = [&](const std::string& line) {
+    return run(line).starts_with("-STORE the database computes the default of the column 'serial'");
+  };
+  run_with_row("exists m:a", {});
+  CHECK(is_refused("hincrby m:a serial 1"));
+  CHECK(run("hset m:a name a") == ":1");
+  SUBCASE("it waits for the insert") {
+    for (const char* line : {"hincrby m:a serial 1", "hsetnx m:a serial 1", "hdel m:a serial"})
+      CHECK(run(line) == kWaitsForStore);
+    note_stored("m:a");
+    run("map.evict m:a");
+    CHECK(run_with_row("hincrby m:a serial 1", {StoreRow::Kind::kHash, {"serial", "7"}}) == ":8");
+  }
+  SUBCASE("it cannot wait") {
+    node.client.never_waits = true;
+    CHECK(is_refused("hincrbyfloat m:a serial 1"));
+    CHECK(run("hdel m:a serial") == ":0");
+    CHECK(run("hincrby m:a serial 1") == ":1");
+  }
+}
+
+TEST_CASE_FIXTURE(StoredHashes, "O21: defaults of which nothing is known refuse no write") {
+  const auto computed = CatalogColumn::Default::kComputed;
+  store.set_catalog({.columns = {{"x", true, computed}, {"y", true, computed}}});
+  CHECK(run_with_row("hincrby m:a x 1", {}) == ":1");
+  CHECK(run("hincrby m:a y 1") == kWaitsForStore);
+  node.client.never_waits = true;
+  CHECK(run("hincrby m:a y 1") == ":1");
+}
+
+TEST_CASE_FIXTURE(WithDefaults, "HINCRBYFLOAT of a numeric column computes in decimals") {
+  CHECK(run_with_row("hincrbyfloat m:a price 10.43", {}) == "\"5210.43\"");
+  CHECK(run("hincrbyfloat m:a price 0.005") == "\"5210.44\"");
+  CHECK(run("hincrbyfloat m:a price 0x1p-2") == "\"5210.69\"");
+  CHECK(run("hincrbyfloat m:a exact 5200") == "\"5200\"");
+  CHECK(run("hincrbyfloat m:a exact 1e-20") == "\"5200.00000000000000000001\"");
+  run("hset m:a name 5200.00");
+  run("hset other price 5200.00");
+  CHECK(run("hincrbyfloat m:a name 10.43") == run("hincrbyfloat other price 10.43"));
+}
+
+TEST_CASE_FIXTURE(StoredMap, "INCRBYFLOAT of a numeric column computes in decimals") {
+  store.set_catalog({.columns = {{.name = "body", .is_decimal = true, .scale = 3}}});
+  CHECK(run_with_row("incrbyfloat m:a 10.43", string_row("5200.000")) == "\"5210.43\"");
+  CHECK(run_with_row("incrbyfloat m:b -0.0005", {}) == "\"-0.001\"");
+}
+
 TEST_CASE_FIXTURE(WrittenThrough, "O10: each reply that shows a write-through waits for it") {
   RequestWait writer, reader, repeater, later;
   CHECK(run("set m:a 1", writer) == "+OK");
@@ -278,8 +428,9 @@ TEST_CASE_FIXTURE(WrittenThrough, "O10: each reply that shows a write-through wa
   std::string error;
   SUBCASE("the store takes the first write") {}
   SUBCASE("the store refuses it") { error = "no"; }
-  outbox_of("m:a").edit(Key("m:a"),
-                        [&](OutboxEntry& own) { own.settle_tickets(first, error, true); });
+  outbox_of("m:a").edit(Key("m:a"), [&](OutboxEntry& own) {
+    own.settle_tickets(first, {error, true});
+  });
   for (RequestWait* wait : {&writer, &reader, &repeater}) {
     CHECK(wait->next_ticket(0) == nullptr);
     CHECK(wait->tickets_error() == (error.empty() ? "" : "STORE no; 'm:a' is not stored"));
@@ -333,7 +484,7 @@ TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and group records go with the me
   CHECK(server.side_data.empty());
   CHECK(server.stores.outbox_keys() == 0);
   CHECK(ticket->has_fired());
-  CHECK(!ticket->error.empty());
+  CHECK(!ticket->outcome.error.empty());
 }
 
 TEST_CASE_FIXTURE(StoredMap, "O1 to O3: random commands beside slow loads see their last write") {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
+#include "commands/decimal_columns.h"
 #include "commands/families.h"
 #include "server_state/server.h"
 
@@ -83,7 +84,11 @@ void cmd_incrbyfloat(Context& cx, Args args) {
   if (!by) return cx.reply.error(err::kNotFloat);
   const long double sum = *value + *by;
   if (!std::isfinite(sum)) return cx.reply.error(err::kIncrementNotFinite);
-  const std::string text = format_long_double(sum);
+  const std::optional<int> scale = decimal_scale(cx, key);
+  TextBuffer buffer;
+  const std::string text =
+      scale ? decimal_sum(found ? found->text(buffer) : "0", args[2], *scale, sum)
+            : format_long_double(sum);
   if (store_float(cx, key, found, text)) cx.reply.bulk(text);
 }
 

@@ -259,7 +259,8 @@ bool DeferredCommand::awaits_values() {
   return true;
 }
 
-// If the store refuses a write, or is too slow, its error replaces the reply.
+// If the store refuses a write, or is too slow, its error replaces the reply. True: the reply comes
+// later, and this object may be gone.
 bool DeferredCommand::awaits_write_through() {
   Signal* const ticket = request_wait_.next_ticket(monotonic_clock_ms());
   if (next_ != nullptr && !request_wait_.tickets.empty())
@@ -268,6 +269,12 @@ bool DeferredCommand::awaits_write_through() {
     awaited_ = Awaited::kStore;
     home_.signals.add(*ticket, request_wait_.tickets_until_ms, [this] { reply_when_stored(); });
     return true;
+  }
+  const bool is_pipelined = next_ != nullptr || request_wait_.after != nullptr;
+  if (!is_pipelined && !session_.closing &&
+      request_wait_.prepare_to_run_again(monotonic_clock_ms())) {
+    taken_.store(false);
+    return try_again(), true;
   }
   const std::string error = request_wait_.tickets_error();
   if (error.empty()) return false;

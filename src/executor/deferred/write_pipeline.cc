@@ -3,7 +3,7 @@
 // input. So a connection still has at most one command that has yet to run (I6).
 //
 // Each of them keeps its own entry, ticket and timeout, and the replies leave in order. The writer
-// keeps that order at the database (store/write_through.h).
+// keeps that order at the database (store/change_queue.h).
 #include <utility>
 
 #include "base/clock.h"
@@ -47,6 +47,7 @@ bool takes_further_write(const Server& server, const Store& store) {
 void DeferredCommand::run_following_writes() {
   Input& input = session_.input;
   if (input.unread().empty() || !is_write_of_one_key(spec_, owned_args_.args().argv())) return;
+  if (request_wait_.has_followed || request_wait_.runs_until_ms != 0) return;  // it may run again
   TicketPointer after = request_wait_.tickets.back();
   DeferredCommand* last = this;
   RequestParser parser;

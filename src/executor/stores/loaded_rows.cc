@@ -62,7 +62,11 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Sto
   HashBuilder hash(keyspace.heap(),
                    {.fields = static_cast<size_t>(options.hash_max_listpack_entries),
                     .text_bytes = static_cast<size_t>(options.hash_max_listpack_value)});
-  for (size_t i = 0; i + 1 < row.texts.size(); i += 2) hash.add(row.texts[i], row.texts[i + 1]);
+  for (size_t i = 0; i + 1 < row.texts.size(); i += 2) {
+    const auto expiry = row.field_expiries_ms.find(row.texts[i]);
+    hash.add(row.texts[i], row.texts[i + 1],
+             expiry == row.field_expiries_ms.end() ? kNoDeadline : expiry->second);
+  }
   if (!put(hash.value())) return false;
   hash.stored();
   return true;
@@ -111,6 +115,8 @@ StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
   StoreRow row{StoreRow::Kind::kHash};
   HashView(entry, now_ms).for_each([&](const HashField& field) {
     row.texts.emplace_back(field.field.text(digits));
+    if (field.deadline_ms != kNoDeadline)
+      row.field_expiries_ms[row.texts.back()] = field.deadline_ms;
     row.texts.emplace_back(field.value.text(digits));
   });
   return row;

@@ -1,6 +1,7 @@
 #include "executor/stores/outbox_records.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -25,39 +26,25 @@ constexpr ChangeName kChangeNames[] = {
 constexpr Bytes kThrough = "through";
 constexpr size_t kNumberAt = 3, kKindAt = 4, kTextsAt = 7;
 constexpr Bytes kPartsMark = "9223372036854775807", kNeedsRowMark = "9223372036854775806";
+constexpr Bytes kStepMark = "9223372036854775805", kStepsDoneMark = "9223372036854775804";
+constexpr Bytes kStepNames[] = {"plain", "structural", "delete", "unordered"};  // by Kind
+constexpr Bytes kBasisNames[] = {"null", "value", "null-sum", "sum", "nothing"};
+constexpr size_t kHasOld = 1, kIsSum = 2, kNoBasis = 4;  // indexes of these
+constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepPartsAt = 11;
 constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
 constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
 
-// Calls write(std::span<const Bytes>) with the PUT record. The record of a write-through entry has
-// no value, because no client was told yet that it is stored.
-template <typename F>
-void with_put_args(Bytes key, const OutboxEntry& entry, F write) {
-  const std::string number = std::to_string(entry.number);
-  std::vector<Bytes> argv = {kOutboxCommand, key, "PUT", number, kThrough};
-  if (entry.is_through) return write(argv);
-  const RowChange& change = *entry.change;
-  argv[kKindAt] = std::ranges::find_if(kChangeNames, [&](const ChangeName& each) {
-                    return each.change == change.kind && each.row == change.row.kind;
-                  })->name;
-  const std::string expiry = to_text(change.row.expiry_ms);
-  argv.insert(argv.end(), {expiry, change.keeps_expiry ? "1" : "0"});
-  argv.insert(argv.end(), change.row.texts.begin(), change.row.texts.end());
-  write(argv);
-}
+// Each of these calls write(std::span<const Bytes>) with its records.
 
-// Calls `write` with the record that names the changed parts. A new string with its expiry is the
-// whole row, and needs no such record.
+// A new string with its expiry is the whole row, and needs no record of its parts.
 template <typename F>
-void with_parts_args(Bytes key, const OutboxEntry& entry, F write) {
-  if (entry.is_through) return;
-  const RowChange& change = *entry.change;
+void with_parts_args(Bytes key, Bytes number, const RowChange& change, F write) {
   const bool is_whole_string = change.row.kind == StoreRow::Kind::kString &&
                                !change.fields.empty() &&
                                (change.expiry_number != 0 || change.keeps_expiry);
   if (change.kind != RowChange::Kind::kPut || change.scope == RowChange::Scope::kWhole ||
       is_whole_string)
     return;
-  const std::string number = std::to_string(entry.number);
   std::vector<Bytes> argv = {kOutboxCommand,
                              key,
                              "DONE",
@@ -69,14 +56,67 @@ void with_parts_args(Bytes key, const OutboxEntry& entry, F write) {
   write(argv);
 }
 
-// Calls `write` with each record that follows a PUT.
+// `change` is nullptr for a write-through, because no client was told yet that it is stored.
 template <typename F>
-void with_further_args(Bytes key, const OutboxEntry& entry, F write) {
-  with_parts_args(key, entry, write);
-  if (entry.is_through || !entry.change->needs_row()) return;
-  const std::string number = std::to_string(entry.number);
-  const Bytes argv[] = {kOutboxCommand, key, "DONE", kNeedsRowMark, number};
+void with_put_args(Bytes key, uint64_t change_number, const RowChange* change, F write) {
+  const std::string number = std::to_string(change_number);
+  std::vector<Bytes> argv = {kOutboxCommand, key, "PUT", number, kThrough};
+  if (change == nullptr) return write(argv);
+  argv[kKindAt] = std::ranges::find_if(kChangeNames, [&](const ChangeName& each) {
+                    return each.change == change->kind && each.row == change->row.kind;
+                  })->name;
+  const std::string expiry = to_text(change->row.expiry_ms);
+  argv.insert(argv.end(), {expiry, change->keeps_expiry ? "1" : "0"});
+  argv.insert(argv.end(), change->row.texts.begin(), change->row.texts.end());
   write(argv);
+  with_parts_args(key, number, *change, write);
+  const Bytes needs_row[] = {kOutboxCommand, key, "DONE", kNeedsRowMark, number};
+  if (change->needs_row()) write(needs_row);
+}
+
+template <typename F>
+void with_step_args(Bytes key, uint64_t previous, const OutboxStep& step, F write) {
+  const RowChange& change = *step.change;
+  const std::string numbers[] = {std::to_string(step.number), std::to_string(step.order),
+                                 std::to_string(previous)};
+  std::vector<Bytes> argv;
+  argv.reserve(kStepPartsAt + 3 * change.fields.size());
+  argv.insert(argv.end(), {kOutboxCommand, key, "DONE", kStepMark, numbers[0], numbers[1],
+                           numbers[2], kStepNames[static_cast<size_t>(step.kind)],
+                           kScopeNames[static_cast<size_t>(change.scope)],
+                           change.expiry_number != 0 ? "1" : "0", change.needs_row() ? "0" : "1"});
+  for (const auto& field : change.fields) {
+    const RowChange::Basis* const basis = change.basis_of(field.first);
+    const size_t name =
+        basis == nullptr ? kNoBasis : (basis->old ? kHasOld : 0) | (basis->is_sum ? kIsSum : 0);
+    argv.insert(argv.end(),
+                {field.first, kBasisNames[name], name & kHasOld ? Bytes(*basis->old) : Bytes()});
+  }
+  write(argv);
+}
+
+template <typename F>
+void with_entry_args(Bytes key, const OutboxEntry& entry, F write) {
+  if (entry.is_through || !entry.has_steps()) {
+    with_put_args(key, entry.number, entry.is_through ? nullptr : entry.change.get(), write);
+  } else {
+    uint64_t previous = 0;
+    for (const OutboxStep& step : entry.steps) {
+      with_put_args(key, step.number,
+                    (step.number == entry.number ? entry.change : step.change).get(), write);
+      with_step_args(key, std::exchange(previous, step.order), step, write);
+    }
+  }
+  const std::string number = std::to_string(entry.number);
+  const Bytes aside[] = {kOutboxCommand, key, "ASIDE", number, entry.set_aside};
+  if (!entry.set_aside.empty()) write(aside);
+}
+
+// Replies about the key wait for the first of the records.
+auto writer_to(Effects& effects, const Key& key) {
+  return [&effects, put = &key](std::span<const Bytes> argv) mutable {
+    effects.write_outbox(argv, std::exchange(put, nullptr));
+  };
 }
 
 // nullptr: the arguments are malformed.
@@ -128,6 +168,73 @@ bool apply_parts(Server& server, std::span<const Bytes> argv, Effects* effects) 
   });
 }
 
+template <size_t kCount>
+size_t index_in(const Bytes (&names)[kCount], Bytes name) {
+  return static_cast<size_t>(std::ranges::find(names, name) - names);
+}
+
+// The step has the row of `sum`. Nothing: the arguments are malformed.
+std::optional<RowChange> change_of_step(std::span<const Bytes> argv, const RowChange& sum,
+                                        uint64_t number) {
+  const size_t scope = index_in(kScopeNames, argv[kStepKindAt + 1]);
+  if (scope == std::size(kScopeNames) || (argv.size() - kStepPartsAt) % 3 != 0) return std::nullopt;
+  RowChange change{.kind = sum.kind,
+                   .row = sum.row,
+                   .keeps_expiry = sum.keeps_expiry,
+                   .scope = static_cast<RowChange::Scope>(scope),
+                   .scope_number = number,
+                   .expiry_number = argv[kStepKindAt + 2] == "1" ? number : 0,
+                   .insert_number = argv[kStepKindAt + 3] == "1" ? number : 0};
+  for (size_t i = kStepPartsAt; i < argv.size(); i += 3) {
+    const size_t basis = index_in(kBasisNames, argv[i + 1]);
+    if (basis > kNoBasis) return std::nullopt;
+    change.fields.emplace(argv[i], number);
+    if (basis == kNoBasis) continue;
+    change.bases.push_back({std::string(argv[i]), std::nullopt, (basis & kIsSum) != 0});
+    if (basis & kHasOld) change.bases.back().old = argv[i + 2];
+  }
+  return change;
+}
+
+bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
+  if (argv.size() < kStepPartsAt) return false;
+  const auto number_at = [&](size_t i) { return parse_uint(argv[i]).value_or(UINT64_MAX); };
+  const uint64_t number = number_at(kPartsNumberAt), order = number_at(kOrderAt);
+  const uint64_t previous = number_at(kOrderAt + 1);
+  const size_t kind = index_in(kStepNames, argv[kStepKindAt]);
+  if (previous >= order || order > number || kind == std::size(kStepNames)) return false;
+  const Key key(argv[1]);
+  Outbox& outbox = server.shards.of(key.position).outbox;
+  const OutboxEntry* const entry = outbox.find(key.bytes);
+  if (entry == nullptr || entry->number != number || entry->change == nullptr) return true;
+  const auto owner_of = [&](uint64_t some) {
+    const Outbox::Placed* const placed = outbox.find_step(some);
+    return placed != nullptr ? &placed->named->second : nullptr;
+  };
+  std::optional<RowChange> change = change_of_step(argv, *entry->change, number);
+  if (!change || (owner_of(order) != nullptr && owner_of(order) != entry)) return false;
+  // A copy that was made between the PUT and this record has no steps. It keeps their sum.
+  const bool lacks_steps = previous != 0 && owner_of(previous) != entry;
+  OutboxStep step{order, number, order, entry->change, static_cast<OutboxStep::Kind>(kind)};
+  step.since_ms = entry->since_ms;
+  if (!lacks_steps) step.change = std::make_shared<const RowChange>(std::move(*change));
+  if (previous == 0) outbox.edit(key, [&](OutboxEntry& own) { own.change = step.change; });
+  outbox.append_step(key.bytes, lacks_steps ? 0 : previous, std::move(step));
+  if (effects != nullptr) effects->write_outbox(argv);
+  return true;
+}
+
+// The operator wants a write stored whose row has changed. So a sum is computed anew, and any other
+// value overwrites the row.
+void forget_bases(Outbox& outbox, const OutboxEntry& entry) {
+  for (const OutboxStep& step : entry.steps) {
+    RowChange change = *step.change;
+    std::erase_if(change.bases, [](const RowChange::Basis& basis) { return !basis.is_sum; });
+    outbox.find_step(step.order)->step->is_in_doubt = false;
+    outbox.set_change(step.order, std::move(change));
+  }
+}
+
 }  // namespace
 
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
@@ -137,18 +244,8 @@ void put_outbox_entry(Server& server, const Key& key, uint64_t number,
   const MapNumber map = server.maps.in_force().match(0, key.bytes);
   const Store* const store = server.stores.of(map);
   shard.fetches.note_change(key.bytes, change.get());  // O3, also for a key that is not in memory
-  const uint64_t first_number = effects != nullptr ? effects->first_outbox_number(number) : number;
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
-    const bool is_first = entry.number == 0 || !entry.set_aside.empty();
-    if (is_first) {
-      entry.since_ms = shard.keyspace.clock_ms();
-      entry.since_number = first_number;
-      entry.retry_state = {};
-    }
-    const bool deletes = change != nullptr && change->kind == RowChange::Kind::kDelete;
-    if (is_first || (deletes && !entry.is_delete())) entry.order = number;
-    if (!deletes && entry.first_write == 0) entry.first_write = number;
-    entry.retry_state.retry_ms = 0;
+    if (entry.number == 0 || !entry.set_aside.empty()) entry.since_ms = shard.keyspace.clock_ms();
     entry.number = number;
     entry.change = std::move(change);
     entry.is_through = is_through;
@@ -157,17 +254,64 @@ void put_outbox_entry(Server& server, const Key& key, uint64_t number,
     entry.map = store != nullptr && store->writes() ? map : kNoMap;
     entry.answer = OutboxEntry::Answer::kNone;
     if (effects == nullptr) return;
-    with_put_args(key.bytes, entry,
-                  [&](std::span<const Bytes> argv) { effects->write_outbox(argv, &key); });
-    with_further_args(key.bytes, entry,
-                      [&](std::span<const Bytes> argv) { effects->write_outbox(argv); });
+    auto write = writer_to(*effects, key);
+    with_put_args(key.bytes, number, is_through ? nullptr : entry.change.get(), std::ref(write));
   });
   shard.publish_all_memory();
+}
+
+// Only SQL stores keep their order across a restart.
+void put_outbox_step(Server& server, const Key& key, uint64_t previous, OutboxStep step,
+                     Effects* effects) {
+  Shard& shard = server.shards.of(key.position);
+  const OutboxEntry& entry = *shard.outbox.find(key.bytes);
+  if (effects != nullptr && effects->wants_records() && !entry.is_through &&
+      server.stores.of(entry.map)->source.is_sql()) {
+    with_step_args(key.bytes, previous, step,
+                   [&](std::span<const Bytes> argv) { effects->write_outbox(argv); });
+  }
+  shard.outbox.append_step(key.bytes, previous, std::move(step));
+  shard.publish_all_memory();
+}
+
+void remove_outbox_steps(Server& server, const Key& key, uint64_t order, Effects* effects) {
+  Shard& shard = server.shards.of(key.position);
+  const OutboxEntry& entry = *shard.outbox.find(key.bytes);
+  uint64_t number = 0;
+  while (!entry.steps.empty() && entry.steps.front().order <= order) {
+    number = entry.steps.front().number;
+    shard.outbox.remove_step(entry.steps.front().order);
+  }
+  if (number == 0 || !entry.has_steps()) return;
+  shard.outbox.edit(key, [&](OutboxEntry& own) {
+    own.since_ms = own.steps.front().since_ms;
+    if (own.steps.size() == 1) {
+      own.change = own.steps.front().change;
+    } else if (own.change->has_parts_up_to(number)) {
+      RowChange rest = *own.change;
+      rest.forget_parts_up_to(number);
+      own.change = std::make_shared<const RowChange>(std::move(rest));
+    }
+  });
+  const std::string last = std::to_string(order);
+  const Bytes argv[] = {kOutboxCommand, key.bytes, "DONE", kStepsDoneMark, last};
+  if (effects != nullptr && !entry.is_through) effects->write_outbox(argv);
+  shard.publish_all_memory();
+}
+
+void record_outbox_entry(Server& server, const Key& key, Effects* effects) {
+  if (effects == nullptr) return;
+  auto write = writer_to(*effects, key);
+  with_entry_args(key.bytes, *server.shards.of(key.position).outbox.find(key.bytes),
+                  std::ref(write));
 }
 
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects) {
   Shard& shard = server.shards.of(key.position);
   shard.fetches.cancel(key.bytes);  // this changes whether the entry stands in for the row
+  if (const OutboxEntry& entry = *shard.outbox.find(key.bytes);
+      reason.empty() && entry.set_aside == kRowHasChanged)
+    forget_bases(shard.outbox, entry);
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
     ASSERT(entry.number != 0);  // the entry was there
     const std::string number = std::to_string(entry.number), text(reason);
@@ -176,7 +320,6 @@ void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effect
     if (entry.is_outdated() && text.empty()) shard.origins.set(key.bytes, {});  // O17
     entry.set_aside = text;
     entry.answer = OutboxEntry::Answer::kNone;
-    if (text.empty() || entry.is_outdated()) entry.retry_state = {};
   });
 }
 
@@ -216,6 +359,7 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
     return amend_outbox_entry(server, argv, effects,
                               [](RowChange& change, uint64_t) { change.insert_number = 0; });
   }
+  if (argv[2] == "DONE" && argv[kNumberAt] == kStepMark) return apply_step(server, argv, effects);
   const Key key(argv[1]);
   if (argv[2] == "PUT" && argv.size() > kKindAt) {
     const bool is_through = argv[kKindAt] == kThrough;
@@ -224,11 +368,15 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
     server.shards.of(key.position).outbox.expect_entry();
     server.stores.note_number(number);
     put_outbox_entry(server, key, number, std::move(change), is_through, effects);
-    // O15: a record does not tell since when the store lacks a write of its key.
-    server.shards.of(key.position).outbox.edit(key, [](OutboxEntry& own) { own.first_write = 1; });
     return true;
   }
   const OutboxEntry* const entry = server.shards.of(key.position).outbox.find(key.bytes);
+  if (argv[2] == "DONE" && argv[kNumberAt] == kStepsDoneMark) {
+    const std::optional<uint64_t> order = parse_uint(argv.back());
+    if (!order || argv.size() != kKindAt + 1) return false;
+    if (entry != nullptr) remove_outbox_steps(server, key, *order, effects);
+    return true;
+  }
   const bool is_meant = entry != nullptr && entry->number == number;
   if (argv[2] == "ASIDE" && argv.size() == kKindAt + 1) {
     if (is_meant) set_outbox_entry_aside(server, key, argv[kKindAt], effects);
@@ -240,15 +388,10 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
 }
 
 void append_outbox_records(std::string& to, Bytes key, const OutboxEntry& entry) {
-  with_put_args(key, entry,
-                [&](std::span<const Bytes> argv) { append_record(to, {.argv = argv}); });
-  with_further_args(key, entry, [&](std::span<const Bytes> argv) {
-    append_record(to, {.flags = Record::kJoined, .argv = argv});
+  uint8_t flags = 0;
+  with_entry_args(key, entry, [&](std::span<const Bytes> argv) {
+    append_record(to, {.flags = std::exchange(flags, Record::kJoined), .argv = argv});
   });
-  if (entry.set_aside.empty()) return;
-  const std::string number = std::to_string(entry.number);
-  const Bytes argv[] = {kOutboxCommand, key, "ASIDE", number, entry.set_aside};
-  append_record(to, {.flags = Record::kJoined, .argv = argv});
 }
 
 }  // namespace cobnut

@@ -7,12 +7,19 @@
 //   OUTBOX key DONE number
 //   OUTBOX key DONE 9223372036854775807 number scope expiry field...
 //   OUTBOX key DONE 9223372036854775806 number
+//   OUTBOX key DONE 9223372036854775805 number order previous kind scope expiry inserts part...
+//   OUTBOX key DONE 9223372036854775804 order
 //
-// The last two forms follow a PUT. No entry has either of their large numbers, so a version that
-// does not know these forms skips them. The first names the parts that clients have changed (O8).
-// Its scope is patch, create or replace, and its expiry is 0 or 1. Without it, as in 0.1.0, the
-// whole row is written. The second says that the row must exist (O16). Without it, as up to 0.4.0,
-// a missing row is inserted.
+// No entry has one of these large numbers, so a version that does not know a form skips it. The
+// first three follow a PUT, which has the sum of all unsent changes.
+//
+//   ...807  names the parts that clients have changed (O8). Its scope is patch, create or replace,
+//           and its expiry is 0 or 1. Without it, as in 0.1.0, the whole row is written.
+//   ...806  says that the row must exist (O16). Without it, as up to 0.4.0, it may be inserted.
+//   ...805  is the key's last step, which replaces those after the order `previous`. A part is a
+//           field, what it has built on (nothing, null, value, null-sum or sum), and the old value.
+//           Without it, as up to 0.5.0, the entry is one step whose order is unknown.
+//   ...804  says that the store has the steps up to this order.
 //
 // All functions REQUIRE that the shard of the key is held. `effects` is nullptr if changes are not
 // being recorded.
@@ -31,6 +38,14 @@ constexpr Bytes kOutboxCommand = "OUTBOX";
 // Creates or replaces the key's outbox entry.
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
                       std::shared_ptr<const RowChange> change, bool is_through, Effects* effects);
+// Makes this the last step of the key, after the step of the order `previous`.
+// REQUIRES: put_outbox_entry() has just had its number and its row.
+void put_outbox_step(Server& server, const Key& key, uint64_t previous, OutboxStep step,
+                     Effects* effects);
+// Removes the key's steps up to this order, which the store has taken or refused.
+void remove_outbox_steps(Server& server, const Key& key, uint64_t order, Effects* effects);
+// Records the entry again, after its steps were changed in place.
+void record_outbox_entry(Server& server, const Key& key, Effects* effects);
 // The next two functions REQUIRE that the key has an outbox entry, and that `key` does not point
 // into that entry.
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "command_api/changes/record.h"
+#include "executor/stores/outbox_steps.h"
 #include "executor/testing/test_executor.h"
 #include "executor/testing/test_stores.h"
 
@@ -72,6 +73,69 @@ TEST_CASE_FIXTURE(OutboxNode, "O6, O8: records make the same entry, with its cha
   set_outbox_entry_aside(server, Key("m:a"), "too long", nullptr);
   CHECK(copy_to(other, "m:a").set_aside == "too long");
   CHECK(other.server.stores.next_number() == 8);
+}
+
+TEST_CASE_FIXTURE(OutboxNode, "O15, O19: records keep the steps of a key, and what they build on") {
+  const auto add = [&](Bytes key, const std::string& field, std::vector<RowChange::Basis> bases) {
+    const uint64_t number = server.stores.next_number();
+    add_outbox_change(server, *server.stores.of_key(0, key), Key(key),
+                      {.row = {StoreRow::Kind::kHash, {"x", "1", "y", "2"}},
+                       .scope = RowChange::Scope::kPatch,
+                       .fields = {{field, number}},
+                       .bases = std::move(bases)},
+                      {.number = number}, nullptr);
+  };
+  add("m:a", "x", {{"x", "0", true}});
+  add("m:b", "x", {});
+  add("m:a", "y", {{"y"}});
+  OutboxNode other;
+  const OutboxEntry& copy = copy_to(other, "m:a");
+  REQUIRE(copy.steps.size() == 2);
+  CHECK(copy.change->fields.size() == 2);
+  CHECK(copy.steps.front().change->basis_of("x")->old == "0");
+  CHECK(copy.steps.back().order == 3);
+  CHECK(copy.steps.back().change->fields.size() == 1);
+  CHECK(!copy.steps.back().change->basis_of("y")->old);
+  CHECK(other.apply({"m:a", "DONE", "9223372036854775804", "1"}));
+  CHECK(copy.steps.size() == 1);
+  CHECK(copy.change->fields.size() == 1);
+}
+
+TEST_CASE_FIXTURE(OutboxNode,
+                  "a random record of a step is refused, or leaves the steps in order") {
+  const std::vector<Bytes> numbers = {"0", "1", "2", "3", "4", "x"};
+  const std::vector<std::vector<Bytes>> choices = {numbers,
+                                                   numbers,
+                                                   numbers,
+                                                   {"plain", "delete", "unordered", "x"},
+                                                   {"patch", "whole", ""},
+                                                   {"0", "1"},
+                                                   {"0", "1"},
+                                                   {"x"},
+                                                   {"sum", "null", "nothing", ""},
+                                                   {"1"}};
+  std::mt19937 random(91);
+  size_t most = 0;
+  for (int i = 0; i < 20'000; i++) {
+    const Bytes key = random() % 4 == 0 ? "m:{a}b" : "m:{a}";
+    std::vector<Bytes> argv = {key, "DONE",
+                               random() % 8 == 0 ? "9223372036854775804" : "9223372036854775805"};
+    for (size_t at = 0, end = 1 + 3 * (random() % 4); at < end; at++)
+      argv.push_back(choices[at][random() % choices[at].size()]);
+    apply({key, "PUT", argv[3], "hash", "-1", "0", "x", "2"});
+    apply(argv);
+    if (find(key) == nullptr) continue;
+    OutboxStep const* before = nullptr;
+    for (const OutboxStep& step : find(key)->steps) {
+      REQUIRE((before == nullptr || before->order < step.order));
+      before = &step;
+    }
+    most = std::max(most, find(key)->steps.size());
+    std::string records;
+    append_outbox_records(records, key, *find(key));
+    if (random() % 50 == 0) shard_of(key).outbox.clear();
+  }
+  CHECK(most > 1);
 }
 
 TEST_CASE_FIXTURE(OutboxNode, "O6: a write-through is recorded without its value") {

@@ -10,7 +10,8 @@
 #include "command_api/changes/effects.h"
 #include "command_api/key_access.h"
 #include "executor/stores/loaded_rows.h"
-#include "executor/stores/outbox_records.h"
+#include "executor/stores/new_rows.h"
+#include "executor/stores/outbox_steps.h"
 #include "executor/stores/write_basis.h"
 
 namespace cobnut {
@@ -22,6 +23,7 @@ struct ChangedKey {
   bool value_changed = false;
   bool is_new = false;       // there was no such key before
   bool is_replaced = false;  // nothing of the old string or document is left
+  bool builds = true;        // the outcome depends on the old key
   enum class Expiry : uint8_t { kKept, kGiven, kOfMap } expiry = Expiry::kKept;
 };
 
@@ -48,8 +50,10 @@ std::map<Bytes, ChangedKey> changed_keys(Context& cx, Args args) {
       keys.try_emplace(access.name(), ChangedKey{access.key().position, true});
     const bool replaces = access.row_flags.has(KeyFlags::kOw) ||
                           (cx.spec.type == Type::kJson && !edits_document(access));
-    const auto changed = replaces ? keys.find(access.name()) : keys.end();
-    if (changed != keys.end()) changed->second.is_replaced = true;
+    const auto changed = keys.find(access.name());
+    if (changed == keys.end()) return;
+    changed->second.is_replaced |= replaces;
+    changed->second.builds = access.needs_old();
   });
   return keys;
 }
@@ -121,6 +125,7 @@ void name_parts(RowChange& change, const Store& store, Context& cx, Args args,
 // O16. REQUIRES: the change names only the fields of this command.
 bool may_insert_row(const RowChange& change, const Store& store, const CommandSpec& spec,
                     const ChangedKey& changed) {
+  if (!store.source.inserts && change.kind == RowChange::Kind::kPut) return false;
   if (!store.takes_parts || change.kind != RowChange::Kind::kPut || changed.is_new ||
       changed.is_replaced)
     return true;
@@ -130,6 +135,35 @@ bool may_insert_row(const RowChange& change, const Store& store, const CommandSp
   const auto is_column = [&](const auto& field) { return !store.lacks_column(field.first); };
   return change.fields.size() >= columns &&
          static_cast<size_t>(std::ranges::count_if(change.fields, is_column)) >= columns;
+}
+
+bool is_increment(const CommandSpec& spec) {
+  constexpr Bytes kNames[] = {"incr",        "decr",    "incrby",      "decrby",
+                              "incrbyfloat", "hincrby", "hincrbyfloat"};
+  return std::ranges::count(kNames, spec.name) > 0;
+}
+
+// O19. REQUIRES: the change names only the fields of this command.
+void name_bases(RowChange& change, Bytes name, const ChangedKey& changed, OldValues& old) {
+  change.bases.clear();
+  for (OldValue& each : old) {
+    if (each.key == name && change.fields.contains(each.basis.field) &&
+        (!changed.is_replaced || each.requires_absence))
+      change.bases.push_back(std::move(each.basis));
+  }
+}
+
+// A write-through may have to wait for the delay of a write-behind DEL in its database.
+int64_t timeout_of_write_through(const Stores& stores, const Store& store) {
+  constexpr int64_t kDelayMostMs = 10'000;
+  int64_t delay_ms = 0;
+  for (MapNumber map = 0; map < kMapNumbers; map++) {
+    const Store* const other = stores.of(map);
+    if (other != nullptr && other->marks == store.marks &&
+        other->source.write == StoreWrite::kBehind && stores.outbox_of(map).keys.load() > 0)
+      delay_ms = std::max(delay_ms, other->write_delay_ms.load());
+  }
+  return store.timeout_ms.load() + std::min(delay_ms, kDelayMostMs);
 }
 
 // Notes the keys that came from another node. A replica skips this, because it drops these keys
@@ -146,13 +180,46 @@ void note_imported_keys(Context& cx) {
 
 }  // namespace
 
-void note_store_changes(Context& cx, Args args) {
+OldValues old_values_of(Context& cx, Args args) {
+  OldValues old;
+  const CommandSpec& spec = cx.spec;
+  if ((spec.flags & (kWrite | kSetsMembers | kMayYield)) != kWrite ||
+      spec.route == Route::kQueued || cx.client.replays || !speaks_for_client(spec))
+    return old;
+  for_each_access(spec, args, cx.keys.db(), [&](const KeyAccess& access) {
+    const KeyFlags flags = access.flags();
+    if (!access.needs_old() || !access.writes() || access.row_flags.has(KeyFlags::kDeletes)) return;
+    const Store* const store = cx.server.stores.of_key(access.db, access.name());
+    if (store == nullptr || !store->writes() || !store->takes_parts) return;
+    const Key key = access.key();
+    if (cx.keys.held() != nullptr && !cx.keys.holds(cx.keys.shard_index(key.position))) return;
+    const Found found = cx.keys.at(key).peek(0, key);
+    if (found && (!access.needs_value() || found->type() != store->type || found->is_cold()))
+      return;
+    const StoreRow row = found ? store_row_of(*found.entry, cx.keys.now_ms()) : StoreRow();
+    const bool is_sum = is_increment(spec);
+    const auto defaults = !found && is_sum ? defaults_of_new_row(cx, key) : nullptr;
+    const auto add = [&](Bytes field) {
+      RowChange::Basis basis{std::string(field), std::nullopt, is_sum};
+      if (const std::string* const value = row.value_of(field)) basis.old = *value;
+      if (defaults != nullptr) basis.old = start_of_increment(*defaults, field);
+      old.push_back({key.bytes, std::move(basis), flags.has(KeyFlags::kIfAbsent)});
+    };
+    if (!store->has_hashes) return add({});
+    const KeyRange fields = key_range_by_rule(spec.fields, args.argv());
+    for (size_t i = 0; i < fields.count && !access.row_flags.has(KeyFlags::kDelete); i++)
+      add(args[fields.arg_index(i)]);
+  });
+  return old;
+}
+
+void note_store_changes(Context& cx, Args args, OldValues old) {
   DEBUG_ASSERT(cx.keys.effects() != nullptr);
   if (!(cx.spec.flags & kWrite)) return;
   if (cx.client.replays || !speaks_for_client(cx.spec)) return note_imported_keys(cx);
   Effects& effects = *cx.keys.effects();
   for (const auto& [name, changed] : changed_keys(cx, args)) {
-    const Store* const store = cx.server.stores.of_key(0, name);
+    Store* const store = cx.server.stores.of_key(0, name);
     if (store == nullptr || !store->writes()) continue;
     const Key key(name, changed.position);
     Outbox& outbox = cx.server.shards.of(key.position).outbox;
@@ -164,15 +231,20 @@ void note_store_changes(Context& cx, Args args) {
     DEBUG_ASSERT(outbox.find(name) == nullptr || outbox.find(name)->number < number);  // O4
     name_parts(*change, *store, cx, args, changed, number);
     change->insert_number = may_insert_row(*change, *store, cx.spec, changed) ? number : 0;
-    if (unsent != nullptr) change->follow(*unsent);
-    ASSERT(change->scope != RowChange::Scope::kWhole || unsent != nullptr);  // O8
-    const bool is_through = store->source.write == StoreWrite::kThrough;
-    put_outbox_entry(cx.server, key, number, std::make_shared<const RowChange>(std::move(*change)),
-                     is_through, &effects);
-    if (!is_through) continue;
+    name_bases(*change, name, changed, old);
+    // A SET with an expiry in the past keeps the pending value.
+    const bool builds =
+        change->kind != RowChange::Kind::kDelete &&
+        (cx.client.never_waits || changed.builds || !change->row.makes_key(cx.keys.now_ms()));
+    OutboxStep step{.number = number,
+                    .builds = builds,
+                    .is_lone_set = !builds && changed.is_replaced && args.key_count() == 1,
+                    .request = effects.first_outbox_number(number)};
+    add_outbox_change(cx.server, *store, key, std::move(*change), std::move(step), &effects);
+    if (store->source.write != StoreWrite::kThrough) continue;
     TicketPointer ticket = outbox.ticket(key);
     ASSERT(!ticket->has_fired());  // O10: no answer to an earlier change ends this wait
-    effects.add_ticket(std::move(ticket), store->timeout_ms.load());
+    effects.add_ticket(std::move(ticket), timeout_of_write_through(cx.server.stores, *store));
   }
 }
 

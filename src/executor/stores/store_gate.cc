@@ -98,6 +98,8 @@ StoreGate::Verdict StoreGate::open() {
   if (fetches_.waits()) fetches_.sleep(now_ms_ != 0 ? now_ms_ : monotonic_clock_ms());
   if (fetches_.waits() || must_defer_) return Verdict::kWaits;
   if (!insert_answers() || !keeps_numbers()) return Verdict::kRefused;
+  refuse(needed_rows_.refusal(server_, keys_.now_ms()));
+  if (!error_.empty()) return Verdict::kRefused;
   take_tickets();
   if (server_.stores.follow_some()) own_writes_.begin_command(attempt_.request);
   return Verdict::kRuns;
@@ -148,6 +150,7 @@ void StoreGate::look_at(const KeyAccess& access) {
   if (!is_replica && is_shut(*store, key)) return wait_until_open(*store);
   if (store->writes() && access.writes()) {
     refuse(is_replica ? std::string(err::kStoreOnReplica) : writes_.check(*store, access, now_ms_));
+    if (!store->source.inserts) needed_rows_.add(access);
   }
   if (store->source.write == StoreWrite::kThrough && !is_replica) {
     const bool is_shown =
@@ -168,9 +171,8 @@ void StoreGate::look_at_value(Store& store, const KeyAccess& access, const Key& 
   if (found && !needs_load) return;
   if (is_inner_) {
     if (!found) look_at_absent_inside(store, key);
-    // HSET stores the same whatever its fields had. Only its count may be too high.
-    const bool overwrites = store.takes_parts && (access.spec.flags & kSetsMembers);
-    if (needs_load && !overwrites) refuse(kMustLoadAgain);
+    if (needs_load && !WriteBasis(server_, store, key).can_do_without_load(access))
+      refuse(kMustLoadAgain);
   } else if (server_.replication.is_replica.load()) {
     refuse_on_replica(key);
   } else if (needs_load || !answer_from_outbox(store, key)) {
@@ -213,7 +215,8 @@ void StoreGate::wait_until_open(Store& store) {
 }
 
 void StoreGate::refuse_load(const Store& store, const std::string& cause) {
-  if (!store.misses_on_error.load() || !only_reads()) refuse("STORE " + cause);
+  if (store.misses_on_error.load() && only_reads()) return;
+  refuse(cause.starts_with("WRONGTYPE ") ? cause : "STORE " + cause);
 }
 
 bool StoreGate::answer_from_outbox(const Store& store, const Key& key) {
@@ -256,9 +259,11 @@ void StoreGate::take_answer(const Store& store, const Key& key, FetchPointer fet
   const StoreRow* row = &fetch->row;
   const bool is_stored = row->kind != StoreRow::Kind::kAbsent;
   if (const RowChange* const pending = fetch->pending.get()) {
-    // A store that takes whole rows will insert all that the entry has.
-    row = is_stored || store.takes_parts ? &laid_over_.emplace_front(pending->laid_over(*row))
-                                         : &pending->row;
+    // A store that takes whole rows will insert all that the entry has. So will a table whose new
+    // row has got its defaults (O21).
+    const bool inserts_all = !store.takes_parts || pending->scope == RowChange::Scope::kCreate;
+    row = !is_stored && inserts_all ? &pending->row
+                                    : &laid_over_.emplace_front(pending->laid_over(*row));
   }
   const int64_t waited_ms = is_stored ? fetches_.waited_ms(*fetch, now_ms_) : 0;
   const int64_t expiry_ms =
@@ -272,7 +277,7 @@ void StoreGate::take_answer(const Store& store, const Key& key, FetchPointer fet
 void StoreGate::look_at_absent_inside(const Store& store, const Key& key) {
   const Shard& shard = server_.shards.of(key.position);
   const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys_.now_ms());
-  if (shard.fetches.is_taken_for_absent(key.bytes)) return;
+  if (shard.fetches.taken_for_absent(key.bytes) != nullptr) return;
   if (unsent != nullptr && !unsent->row.makes_key(keys_.now_ms())) return;
   if (is_undeclared(key)) return refuse(std::string(err::kStoreUndeclaredKey));
   if (store.writes())

@@ -16,6 +16,7 @@
 
 #include "command_api/key_access.h"
 #include "executor/admission/admission_request.h"
+#include "executor/stores/new_rows.h"
 #include "executor/stores/own_writes.h"
 #include "executor/stores/write_checks.h"
 #include "executor/stores/write_turns.h"
@@ -106,6 +107,7 @@ class StoreGate {
   WriteChecks writes_{attempt_, wait_, fetches_};
   WriteTurns turns_{attempt_, wait_, fetches_};
   OwnWrites own_writes_{server_, keys_};
+  NeededRows needed_rows_;
 
   std::vector<Key> store_keys_;
   std::vector<Key> unstored_keys_;  // keys whose write-through is still pending

@@ -75,7 +75,7 @@ bool WriteBasis::entry_knows_field(Bytes field) const {
   return false;
 }
 
-bool WriteBasis::needs_load(const KeyAccess& access) const {
+bool WriteBasis::lacks_parts(const KeyAccess& access, int64_t loaded_ms) const {
   std::optional<MaterializedEntry> hash;  // the tier's gate has read a cold one
   const auto knows_field = [&](Bytes field) {
     if (entry_knows_field(field)) return true;
@@ -84,7 +84,6 @@ bool WriteBasis::needs_load(const KeyAccess& access) const {
     const MaterializedEntry& whole = hash ? *hash : hash.emplace(shard_.keyspace, *found.entry);
     return whole && HashView(*whole, shard_.keyspace.now_ms()).value(field).has_value();
   };
-  const int64_t loaded_ms = origin().loaded_ms;
   const bool lacks_some = store_.has_hashes
                               ? names_new_column(access, loaded_ms, knows_field)
                               : loaded_ms == RowOrigin::kUnknown &&
@@ -92,6 +91,14 @@ bool WriteBasis::needs_load(const KeyAccess& access) const {
   if (!lacks_some) return false;
   const RowChange* const unsent = shard_.outbox.unsent(key_.bytes);
   return unsent == nullptr || unsent->shows_row(shard_.keyspace.now_ms());
+}
+
+// HSET and HDEL store the same whatever their fields had. Only their counts may be wrong. A key of
+// unknown age nearly always equals its row, and the store checks what other writes have built on.
+bool WriteBasis::can_do_without_load(const KeyAccess& access) const {
+  return store_.takes_parts &&
+         ((access.spec.flags & (kSetsMembers | kRemovesMembers)) ||
+          !lacks_parts(access, std::max(origin().loaded_ms, RowOrigin::kThisRun)));
 }
 
 bool WriteBasis::is_too_old(const Fetch& load, const KeyAccess& access) const {
@@ -136,6 +143,7 @@ void WriteBasis::note_load(const Fetch& load, const StoreRow* row, bool is_for_w
 
 void WriteBasis::restore_numbers(std::string& text, bool is_replaced) {
   const RowOrigin old = is_replaced ? RowOrigin{} : origin();
+  if (!is_replaced && old.loaded_ms == RowOrigin::kUnknown) return;  // it did without its load
   if (old.spellings == nullptr) return set_origin({RowOrigin::kThisRun}, true);
   text = old.spellings->restore(text);
   set_origin(origin_of_document(text), true);

@@ -28,7 +28,9 @@ class WriteBasis {
   // -- Checks before a write
   // Returns true if the row must be loaded again, because both the key and its outbox entry are too
   // old for this write.
-  bool needs_load(const KeyAccess& access) const;
+  bool needs_load(const KeyAccess& access) const { return lacks_parts(access, origin().loaded_ms); }
+  // Returns true if such a write still leaves the right row where it cannot wait for that load.
+  bool can_do_without_load(const KeyAccess& access) const;
   bool is_too_old(const Fetch& load, const KeyAccess& access) const;
   bool has_rounded_number() const;
 
@@ -43,6 +45,7 @@ class WriteBasis {
  private:
   RowOrigin origin() const;
   void set_origin(RowOrigin origin, bool is_for_write);
+  bool lacks_parts(const KeyAccess& access, int64_t loaded_ms) const;
   bool suffices(int64_t loaded_ms) const;
   bool entry_knows_field(Bytes field) const;
   template <typename Known>

@@ -10,6 +10,7 @@
 #include "base/store_protocol.h"
 #include "base/text.h"
 #include "command_api/changes/effects.h"
+#include "executor/stores/new_rows.h"
 #include "rdb/format.h"
 #include "server_state/stores.h"
 
@@ -106,7 +107,8 @@ std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t no
   if (!error.empty()) return error;
   error = check_fields(store, access, now_ms);
   if (is_own && !error.empty()) return error;
-  if (attempt_.client.never_waits) return {};
+  error = check_defaults(store, access, now_ms);
+  if (!error.empty() || attempt_.client.never_waits) return error;
   if (store.source.write == StoreWrite::kThrough) {
     if (const std::string outage = store.write_outage(); !outage.empty()) return "STORE " + outage;
   }
@@ -135,8 +137,19 @@ std::string WriteChecks::check_fields(Store& store, const KeyAccess& access, int
   if (!attempt_.client.never_waits && !is_late_while(store, now_ms, awaits_answer) && is_open)
     return {};
   if (!is_unknown(unknown)) return check_fields(store, access, now_ms);
-  if (access.row_flags.has(KeyFlags::kDelete)) return {};
+  if (access.row_flags.has(KeyFlags::kDelete) || !access.grows()) return {};
   return "ERR the table of this map has no column '" + printable(unknown, 64) + "'";
+}
+
+// O21: the request hurries the insert, and looks again after each batch.
+std::string WriteChecks::check_defaults(Store& store, const KeyAccess& access, int64_t now_ms) {
+  const std::optional<Bytes> field = uncomputed_field(attempt_.server, store, access);
+  if (!field) return {};
+  if (!attempt_.client.never_waits && store.write_outage().empty()) {
+    store.is_awaited.store(true);
+    if (!is_late_while(store, now_ms, [] { return true; })) return {};
+  }
+  return runs_before_insert(store, access.spec) ? "" : error_of_uncomputed(*field);
 }
 
 std::string WriteChecks::check_room(Store& store, const Key& key, int64_t now_ms) {

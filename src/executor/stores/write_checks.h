@@ -1,5 +1,6 @@
 // Decides whether a write to a map with a store may run now. It refuses writes that the store could
-// not apply, and makes the request wait while the outbox is full or is being drained.
+// not apply, and makes the request wait while the outbox is full or is being drained, or while
+// the database has yet to compute a default that it builds on.
 //
 // An object serves one attempt to run one request. Owner: the thread that holds its shards.
 #pragma once
@@ -29,6 +30,7 @@ class WriteChecks {
 
  private:
   std::string check_fields(Store& store, const KeyAccess& access, int64_t now_ms);
+  std::string check_defaults(Store& store, const KeyAccess& access, int64_t now_ms);
   std::string check_room(Store& store, const Key& key, int64_t now_ms);
   template <typename Condition>
   bool is_late_while(Store& store, int64_t now_ms, Condition condition);

@@ -11,6 +11,8 @@
 namespace cobnut {
 namespace {
 
+constexpr size_t kFollowersMax = 256;  // steps of one key
+
 bool may_delete_row(const KeyAccess& access) {
   return access.flags().has(KeyFlags::kDeletes) ||
          (access.spec.type == Type::kJson && access.flags().has(KeyFlags::kDelete));
@@ -30,14 +32,17 @@ std::string WriteTurns::add(Store& store, const KeyAccess& access) {
     return error_of_ticket(*outbox_of(key).ticket(key), true);
   if (wait_ == nullptr) return {};
   wanted_.push_back({key, &store, access.writes() && !may_delete_row(access)});
-  is_plain_ &= wanted_.back().may_merge && !access.needs_old();
+  const Request& request = attempt_.request;
+  const bool is_single = request.spec->route == Route::kKeys && !(request.spec->flags & kMayYield);
+  is_plain_ &= is_single && wanted_.back().may_merge && !access.needs_old();
+  wait_->may_run_again =
+      is_single && (request.args.key_count() == 1 || (request.spec->flags & kReadonly));
   return {};
 }
 
 std::string WriteTurns::take(std::string error, int64_t now_ms) {
   DEBUG_ASSERT(wait_ != nullptr);
   has_script_ = ((attempt_.request.spec->flags | queued_flags(attempt_.request)) & kMayYield) != 0;
-  is_plain_ &= !has_script_;
   if (const Effects* effects = attempt_.keys->effects())
     puts_before_ = effects->outbox_puts().size();
   if (!error.empty()) {
@@ -50,7 +55,7 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
     return outbox_of(each.key).queues().has(each.key.bytes, wait_->turn->signal);
   };
   if (wait_->turn != nullptr && !std::ranges::all_of(wanted_, has_joined)) leave_queues();
-  bool must_queue = false;
+  bool must_queue = wait_->has_followed = false;
   for (const Wanted& each : wanted_) {
     SignalPointer signal = obstacle(each);
     if (signal == nullptr) continue;
@@ -78,17 +83,24 @@ SignalPointer WriteTurns::obstacle(const Wanted& wanted) const {
       entry->answer == OutboxEntry::Answer::kStored)
     return nullptr;
   if (entry->answer == OutboxEntry::Answer::kRefused) return wanted.store->next_change();
-  return merges(wanted, *entry) ? nullptr : outbox.ticket(key);
+  if (!may_follow(wanted, *entry)) return outbox.ticket(key);
+  wait_->has_followed = true;
+  return nullptr;
 }
 
 // A write-behind entry may be left from before the map was write-through. It was acknowledged, so
-// it must not merge with a write that may be refused.
-bool WriteTurns::merges(const Wanted& wanted, const OutboxEntry& entry) const {
+// it must not merge with a write that may be refused. A request that runs again takes its turn, so
+// that one refusal costs it only one run.
+bool WriteTurns::may_follow(const Wanted& wanted, const OutboxEntry& entry) const {
   if (!entry.is_through) return false;
-  const ThroughState& pending = entry.through;
-  if (pending.awaited_number == 0) return true;
-  if (!wanted.may_merge || pending.delete_number != 0) return false;
-  return (is_plain_ && pending.built_number == 0) || !wanted.store->has_checks.load();
+  if (entry.awaited_number == 0) return true;
+  if (!wanted.may_merge || !entry.has_steps() || entry.steps.back().is_delete()) return false;
+  const OutboxStep& last = entry.steps.back();
+  if (!wanted.store->source.is_sql()) return is_plain_ && !last.builds;
+  if (is_plain_ && wait_->may_run_again && last.is_lone_set) return true;
+  if (entry.is_delayed || entry.steps.size() >= kFollowersMax || wait_->runs_until_ms != 0)
+    return false;
+  return is_plain_ || wait_->may_run_again || !wanted.store->has_checks.load();
 }
 
 void WriteTurns::leave_queues() {
@@ -106,21 +118,23 @@ bool WriteTurns::has_overtaken(const Key& key) const {
 
 void WriteTurns::note_run() {
   if (!puts_before_ || (wanted_.empty() && !has_script_)) return;
+  const ChangeMarks* writer = nullptr;
+  wait_->is_atomic = true;
   for (const Key& key : attempt_.keys->effects()->outbox_puts().subspan(*puts_before_)) {
     wait_->note_written(key.bytes);
+    const Store& store = *attempt_.server.stores.of_key(0, key.bytes);
+    const bool is_through = store.source.write == StoreWrite::kThrough;
+    if (writer == nullptr) writer = store.marks.get();
+    wait_->is_atomic &= is_through && store.source.is_sql() && writer == store.marks.get();
     Outbox& outbox = outbox_of(key);
-    if (outbox.unsent(key.bytes) == nullptr || !outbox.find(key.bytes)->is_through) continue;
+    if (outbox.unsent(key.bytes) == nullptr || !is_through) continue;
     const bool is_awaited = !has_overtaken(key);
     outbox.edit(key, [&](OutboxEntry& entry) {
-      ThroughState& pending = entry.through;
-      if (is_awaited) pending.awaited_number = entry.number;
-      // A SET with an expiry in the past keeps the pending value.
-      if (!is_plain_ || !entry.change->row.makes_key(attempt_.keys->now_ms()))
-        pending.built_number = entry.number;
-      if (entry.change->kind == RowChange::Kind::kDelete) pending.delete_number = entry.number;
-      if (wait_->after != nullptr) pending.after = wait_->after;
+      if (is_awaited) entry.awaited_number = entry.number;
+      if (wait_->after != nullptr) entry.steps.back().after = wait_->after;
     });
   }
+  wait_->is_atomic &= writer != nullptr;
 }
 
 }  // namespace cobnut

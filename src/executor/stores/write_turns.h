@@ -1,5 +1,6 @@
 // Makes a write wait for the earlier write-throughs of its keys, so that it does not build on a
-// value that the store may still refuse (rule O13 of src/store/README.md).
+// value that the store may still refuse (rule O13 of src/store/README.md). A write need not wait if
+// it builds on nothing, or can run again.
 //
 // The request joins the queues of all its keys while it holds all their shards. So two requests
 // have the same order in each queue, and cannot deadlock. A request holds no shard while it waits.
@@ -42,7 +43,7 @@ class WriteTurns {
 
   Outbox& outbox_of(const Key& key) const { return attempt_.server.shards.of(key.position).outbox; }
   SignalPointer obstacle(const Wanted& wanted) const;
-  bool merges(const Wanted& wanted, const OutboxEntry& entry) const;
+  bool may_follow(const Wanted& wanted, const OutboxEntry& entry) const;
   void leave_queues();
   bool has_overtaken(const Key& key) const;
 

@@ -20,7 +20,11 @@ struct FakeStore final : Store {
   uint64_t ask_columns() override { return 1; }
   bool has_answered_columns(uint64_t) const override { return true; }
   std::optional<std::vector<std::string>> columns_since(int64_t loaded_ms) const override {
-    return loaded_ms <= RowOrigin::kThisRun ? new_columns : std::vector<std::string>();
+    if (loaded_ms > RowOrigin::kThisRun) return std::vector<std::string>();
+    std::vector<std::string> names = new_columns;
+    if (loaded_ms == RowOrigin::kUnknown)
+      names.insert(names.end(), old_columns.begin(), old_columns.end());
+    return names;
   }
   size_t column_count() const override { return 0; }
   void note_outdated(Bytes) override {}
@@ -33,19 +37,22 @@ struct FakeStore final : Store {
   bool has_stopped() const override { return true; }
   void await_stop() override {}
 
-  std::vector<FetchPointer> asked;  // the submitted loads, which the test answers
-  std::vector<std::string> new_columns;
+  std::vector<FetchPointer> asked;                    // the submitted loads, which the test answers
+  std::vector<std::string> old_columns, new_columns;  // seen at the start, and later
   const SignalPointer synced = std::make_shared<Signal>();
 };
 
 constexpr char kStringColumns[] = "id, body, expiry", kHashColumns[] = "id, *, expiry";
 
 inline FakeStore& add_store(Server& server, StoreWrite write, const char* columns,
-                            bool follows = false) {
-  const MapDefinition map{
-      .name = "m:*",
-      .store = {.kind = "sqlite", .columns = columns, .write = write, .follows = follows},
-      .store_tuning = {.write_delay_ms = 0}};
+                            bool follows = false, bool inserts = true) {
+  const MapDefinition map{.name = "m:*",
+                          .store = {.kind = "sqlite",
+                                    .columns = columns,
+                                    .write = write,
+                                    .inserts = inserts,
+                                    .follows = follows},
+                          .store_tuning = {.write_delay_ms = 0}};
   const auto store = std::make_shared<FakeStore>(map.name, map.store);
   server.stores.open = [store](const MapDefinition&) { return StorePointer(store); };
   Options options = server.options.current();

@@ -41,11 +41,19 @@ struct RequestWait : FetchWait {
   // next_ticket() has returned nullptr.
   std::string tickets_error() const;
 
+  // A read, or a command on one key, runs again if it has built on a value that the row lacks
+  // (O19). Call this after next_ticket() has returned nullptr. True: the wait begins anew.
+  bool prepare_to_run_again(int64_t now_ms);
+  bool may_run_again = false;
+  bool has_followed = false;  // it has not waited for a pending write-through of its keys
+  int64_t runs_until_ms = 0;  // it runs again no later than this; 0: this is its first run
+
   // Notes a key that the request has sent to a store, so that an error can say whether other keys
   // were sent too.
   void note_written(Bytes key);
   std::optional<std::string> first_written;
   bool has_written_more = false;
+  bool is_atomic = false;  // all of these keys go into one transaction
 };
 
 // Returns the error reply for a write-through that has failed.

@@ -8,6 +8,7 @@
 
 #include "base/store_protocol.h"
 #include "base/text.h"
+#include "store/check/side_effects.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_stream.h"
 
@@ -27,20 +28,21 @@ struct DatabaseLimit {
 
 size_t demand_of_master(const DatabaseLimit& limit) {
   struct Demand {
-    size_t loaders = 0, writers = 0, streams = 0;
+    size_t loading_maps = 0, streams = 0;
+    std::set<Bytes> writers;  // the maps with one store-writer share theirs
   };
   std::map<std::tuple<Bytes, Bytes, Bytes>, Demand> by_program;
   for (const StoreSource* store : limit.stores) {
     Demand& demand = by_program[{store->address, store->password_file, store->ca_file}];
-    if (store->loads()) demand.loaders += kLoadSessionsOfMapMax;
-    if (store->write != StoreWrite::kNone) demand.writers += kWriterSessionsMax;
+    if (store->loads()) demand.loading_maps++;
+    if (store->write != StoreWrite::kNone) demand.writers.insert(store->writer);
     if (store->follows) demand.streams = 1;
   }
   size_t sum = 0;
   for (const auto& [program, demand] : by_program) {
     sum += demand.streams;
     if (limit.resource == "connections")
-      sum += std::min<size_t>(demand.loaders, kLoadSessionsMax) + demand.writers;
+      sum += load_sessions_of(demand.loading_maps) + kWriterSessionsMax * demand.writers.size();
   }
   return sum;
 }
@@ -124,8 +126,10 @@ bool delete_may_reach(const StoreCheck& deleter, const StoreCheck& writer) {
 
 void warn_of_cascades(std::span<const CheckedMap> maps, std::vector<std::string>& warnings) {
   for (const CheckedMap& writer : maps) {
-    const auto deleter = std::ranges::find_if(
-        maps, [&](const CheckedMap& each) { return delete_may_reach(each.check, writer.check); });
+    const auto deleter = std::ranges::find_if(maps, [&](const CheckedMap& each) {
+      return each.map.store.write != StoreWrite::kNone &&
+             delete_may_reach(each.check, writer.check);
+    });
     if (writer.map.store.write != StoreWrite::kBehind || deleter == maps.end()) continue;
     warnings.push_back(
         map_in_words(writer.map) + " writes behind, and a delete in " + map_in_words(deleter->map) +
@@ -136,20 +140,34 @@ void warn_of_cascades(std::span<const CheckedMap> maps, std::vector<std::string>
 
 // Without a `save` of the user's own, MySQL's catalog stays unknown only for lack of this grant.
 void warn_of_hidden_triggers(std::span<const CheckedMap> maps, std::vector<std::string>& warnings) {
-  for (const CheckedMap& deleter : maps) {
-    const auto is_awaited = [&](const CheckedMap& each) {
+  for (const auto& [map, check] : maps) {
+    const std::string database = check.first(report_tag::kDatabase);
+    const auto writes_behind = [&](const CheckedMap& each) {
       return each.map.store.write == StoreWrite::kBehind &&
-             delete_may_reach(deleter.check, each.check);
+             each.check.first(report_tag::kDatabase) == database;
     };
-    if (deleter.map.store.kind != "mysql" || !deleter.map.store.save_sql.empty() ||
-        deleter.check.first(report_tag::kTable) != kAnyTable ||
-        std::ranges::none_of(maps, is_awaited))
+    if (map.store.kind != "mysql" || map.store.write == StoreWrite::kNone ||
+        !map.store.save_sql.empty() || check.first(report_tag::kTable) != kAnyTable ||
+        std::ranges::none_of(maps, writes_behind))
       continue;
     warnings.push_back(
-        map_in_words(deleter.map) +
-        ": its user cannot see triggers, so a delete waits for the earlier writes of all maps, and "
-        "is dead-lettered or refused with any of them; GRANT TRIGGER on the whole database");
+        map_in_words(map) +
+        ": its user cannot see triggers, so all changes for that server are sent in "
+        "strict order, and fewer of them merge; GRANT TRIGGER on the whole database");
   }
+}
+
+void warn_of_side_effects(std::span<const CheckedMap> maps, std::vector<std::string>& warnings) {
+  std::vector<MapAndCatalog> all;
+  for (const auto& [map, check] : maps) {
+    const auto tables = check.all(report_tag::kTable), reached = check.all(report_tag::kReached);
+    const TableCatalog catalog{.database = check.first(report_tag::kDatabase),
+                               .tables = {tables.begin(), tables.end()},
+                               .reached = {reached.begin(), reached.end()},
+                               .has_code = !check.all(report_tag::kCode).empty()};
+    all.push_back({map, tables.empty() ? nullptr : std::make_shared<TableCatalog>(catalog)});
+  }
+  for (const auto& [name, warning] : side_effect_warnings(all)) warnings.push_back(warning);
 }
 
 }  // namespace
@@ -173,6 +191,7 @@ StoresVerdict check_all_stores(std::span<const MapDefinition> maps, bool is_clus
   }
   warn_of_limits(checked, is_cluster, verdict.warnings);
   warn_of_hidden_triggers(checked, verdict.warnings);
+  warn_of_side_effects(checked, verdict.warnings);
   if (is_cluster) warn_of_cascades(checked, verdict.warnings);
   verdict.scripts = scripts_of(checked);
   return verdict;

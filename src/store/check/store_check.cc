@@ -15,7 +15,8 @@ namespace {
 // A statement has escapes of its own.
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
-  for (const Bytes tag : {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached}) {
+  for (const Bytes tag :
+       {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached, kCode}) {
     if (!line.starts_with(tag)) continue;
     line.remove_prefix(tag.size());
     return check.report[tag].push_back(tag == kSql ? std::string(line) : printable(line));

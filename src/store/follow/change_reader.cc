@@ -24,7 +24,7 @@ StreamItem ChangeReader::step(const ReplyToken& token) {
       expect(token.type == '>' ? Expects::kPushName : Expects::kSkipped, token.elements);
       if (token.type == '>') return {kIncomplete};
       if (token.type == '-') return {kError, token.text};
-      return {kReply, token.type == '+' ? token.text : Bytes()};
+      return {kReply, token.type == '+' || token.type == '=' ? token.text : Bytes()};
     case Expects::kPushName:
       if (token.text != "invalidate") break;
       expects_ = Expects::kKeyList;
@@ -36,6 +36,7 @@ StreamItem ChangeReader::step(const ReplyToken& token) {
       expect(Expects::kKey, left_ - 1);
       return {token.type == '$' ? kKey : kMalformed, token.text};
     case Expects::kSkipped:
+      is_of_redis_ |= token.text == "redis" || token.text == "valkey";
       break;
   }
   expect(Expects::kSkipped, left_ - 1 + token.elements);

@@ -13,7 +13,7 @@ struct StreamItem {
   enum class Kind : uint8_t {
     kKey,      // this row has changed
     kAllKeys,  // any row may have changed
-    kReply,    // with its text if it is a simple string
+    kReply,    // with its text if it is a simple or a verbatim string
     kError,
     kIncomplete,
     kMalformed,
@@ -29,6 +29,8 @@ class ChangeReader {
 
   // Takes what it has understood off the front of `input`, also before kIncomplete.
   StreamItem next(Bytes* input);
+  // Whether the reply to HELLO has named Redis or Valkey.
+  bool is_of_redis() const { return is_of_redis_; }
 
  private:
   enum class Expects : uint8_t { kMessage, kPushName, kKeyList, kKey, kSkipped };
@@ -40,6 +42,7 @@ class ChangeReader {
       {.bulk_bytes_max = kTextBytesMax, .elements_max = kElementsMax, .allows_resp3 = true}};
   Expects expects_ = Expects::kMessage;
   uint64_t left_ = 0;  // elements of the current message
+  bool is_of_redis_ = false;
 };
 
 }  // namespace cobnut::store

@@ -15,6 +15,19 @@
 #include "store/store_failure.h"
 
 namespace cobnut::store {
+namespace {
+
+constexpr Bytes kAskCounts[] = {"INFO", "commandstats"};
+
+uint64_t calls_in(Bytes info, const std::string& command) {
+  const std::string head = "cmdstat_" + command + ":calls=";
+  const size_t at = info.find(head);
+  if (at == Bytes::npos) return 0;
+  info.remove_prefix(at + head.size());
+  return parse_uint(info.substr(0, info.find(','))).value_or(0);
+}
+
+}  // namespace
 
 Status ChangeStream::open(int64_t timeout_ms) {
   ASSERT(!is_open());
@@ -39,7 +52,8 @@ Status ChangeStream::open(int64_t timeout_ms) {
 
 void ChangeStream::close() {
   if (is_open()) ::close(std::exchange(socket_, -1));
-  awaits_pong_ = false;
+  awaits_pong_ = awaits_counts_ = false;
+  counts_.reset();
   reader_ = {};
   unread_.clear();
 }
@@ -48,7 +62,8 @@ Status ChangeStream::ping() {
   ASSERT(has_begun() && !awaits_pong());
   awaits_pong_ = true;
   const Bytes argv[] = {"PING"};
-  return send_all(encode_request(argv));
+  awaits_counts_ = counts_.has_value();
+  return send_all((awaits_counts_ ? encode_request(kAskCounts) : "") + encode_request(argv));
 }
 
 // All earlier requests have their replies, so the socket has room.
@@ -83,12 +98,16 @@ Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
   if (reply.kind == StreamItem::Kind::kMalformed) return Error{kUnexpected};
   const bool is_of_login =
       std::exchange(awaits_login_, false);  // its error may repeat the password
-  if (reply.kind == StreamItem::Kind::kError)
+  const bool has_counts = std::exchange(awaits_counts_, false);
+  if (reply.kind == StreamItem::Kind::kError && !(has_counts && is_unavailable_command(reply.text)))
     return Error{is_of_login ? kPasswordRefused : failure_in(reply.text).cause};
   if (greetings_ > 1) return greetings_--, Ok{};
-  if (greetings_ == 1 && reply.text == "OK") {
-    greetings_ = 0;
-    events->has_begun = true;
+  if (has_counts || (greetings_ == 1 && reply.text == "OK")) {
+    if (has_counts) take_counts(reply.text, events);
+    // The first counts must be older than the reset with which the stream begins.
+    awaits_counts_ = !has_counts && reader_.is_of_redis();
+    if (awaits_counts_) return send_all(encode_request(kAskCounts));
+    events->has_begun |= std::exchange(greetings_, 0) == 1;
   } else if (awaits_pong_ && reply.text == "PONG") {
     awaits_pong_ = false;
     events->has_pong = true;
@@ -97,6 +116,15 @@ Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
     return Error{kUnexpected};
   }
   return Ok{};
+}
+
+// CONFIG RESETSTAT may hide a swap. It shows in the count of INFO, which otherwise grows each time.
+void ChangeStream::take_counts(Bytes info, Events* events) {
+  const std::optional<CommandCounts> before = std::exchange(counts_, std::nullopt);
+  if (info.find("cmdstat_") != Bytes::npos)
+    counts_ = {calls_in(info, "swapdb"), calls_in(info, "info")};
+  events->has_all_keys |=
+      before && (!counts_ || counts_->swaps != before->swaps || counts_->infos <= before->infos);
 }
 
 StoreCheck check_stream(const MapDefinition& map) {

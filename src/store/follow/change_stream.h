@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "store/check/store_check.h"
@@ -41,12 +42,18 @@ class ChangeStream {
 
   Status send_all(Bytes requests);
   Status take_reply(const StreamItem& reply, Events* events);
+  void take_counts(Bytes info, Events* events);
 
   StoreProgram& program_;
   int socket_ = -1;
   int greetings_ = 0;         // the replies that are still to come before the stream begins
   int64_t begins_by_ms_ = 0;  // monotonic
-  bool awaits_login_ = false, awaits_pong_ = false;
+  bool awaits_login_ = false, awaits_pong_ = false, awaits_counts_ = false;
+  // Redis reports no key for SWAPDB, so its count of that command is read before each PING.
+  struct CommandCounts {
+    uint64_t swaps, infos;
+  };
+  std::optional<CommandCounts> counts_;  // nothing: the store does not tell them
   ChangeReader reader_;
   std::string unread_;
 };

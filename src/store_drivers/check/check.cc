@@ -23,10 +23,11 @@ MaybeFailure try_map(const Settings& settings, bool is_report) {
   const std::unique_ptr<Driver> driver = make_driver(settings);
   if (auto failure = driver->ping()) return failure;
   TableCatalog catalog;
-  if (!is_report || settings.is_read_only || driver->catalog(catalog)) return {};
+  if (!is_report || !settings.loads || driver->catalog(catalog)) return {};
   if (!catalog.database.empty()) tell_tagged(report_tag::kDatabase, catalog.database);
   for (const std::string& name : catalog.tables) tell_tagged(report_tag::kTable, name);
   for (const std::string& name : catalog.reached) tell_tagged(report_tag::kReached, name);
+  if (catalog.has_code) tell_tagged(report_tag::kCode, "code");
   return {};
 }
 

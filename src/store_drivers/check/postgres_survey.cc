@@ -78,6 +78,42 @@ UNION SELECT 4, format('GRANT USAGE ON SEQUENCE %s.%I TO %I;', relnamespace::reg
     AND CASE WHEN relkind = 'S' THEN NOT has_sequence_privilege(s.oid, 'usage, update') END
 ORDER BY 1, 2)";
 
+// $1 is the process that the connection has named, and a pooler invents that number. An idle
+// session may be free in its pool.
+constexpr char kPoolUsersSql[] = R"(
+SELECT concat_ws(' ', count(*) FILTER (WHERE application_name NOT LIKE 'cobnut%'),
+    count(*) FILTER (WHERE application_name LIKE 'cobnut%')),
+  format('%I@%I', session_user, current_database())
+FROM pg_stat_activity WHERE usename = session_user AND datname = current_database()
+  AND state <> 'idle' AND backend_type = 'client backend' AND pid <> pg_backend_pid()
+HAVING pg_backend_pid()::text <> $1)";
+constexpr char kUsualPoolSize[] = "20";
+
+class SurveyConnection : public PostgresConnection {
+ public:
+  using PostgresConnection::PostgresConnection;
+  std::string named_pid() const { return to_text(PQbackendPID(get())); }
+  std::string named_database() const { return PQdb(get()); }
+
+  // Asks PgBouncer's console, which is open to its stats_users. Empty: it does not tell.
+  static std::string pool_size(Settings settings, Bytes database) {
+    std::string& address = settings.address;
+    const bool is_uri = address.starts_with("postgres://") || address.starts_with("postgresql://");
+    address += !is_uri ? " " : address.find('?') == Bytes::npos ? "?" : "&";
+    address += "dbname=pgbouncer";
+    SurveyConnection console(settings);
+    if (console.connect("") || !PQsendQuery(console.get(), "SHOW DATABASES") ||
+        console.await_reply(monotonic_clock_ms() + settings.timeout_ms))
+      return {};
+    const Reply reply(PQgetResult(console.get()), PQclear);
+    const int size = PQfnumber(reply.get(), "pool_size");
+    for (int row = 0; size >= 0 && row < PQntuples(reply.get()); row++) {
+      if (PQgetvalue(reply.get(), row, 0) == database) return PQgetvalue(reply.get(), row, size);
+    }
+    return {};
+  }
+};
+
 class PostgresSurvey {
  public:
   PostgresSurvey(const Settings& settings, Findings& found)
@@ -86,6 +122,7 @@ class PostgresSurvey {
   MaybeFailure run(bool map_works) {
     MaybeFailure failure = connection_.open();
     if (!failure) failure = look_at_server();
+    if (!failure) failure = look_at_pooler();
     if (!failure && settings_.loads && !settings_.table.empty()) failure = look_at_table();
     if (!failure && !map_works) failure = look_at_own_sql();
     if (failure) return failure;
@@ -122,6 +159,19 @@ class PostgresSurvey {
     return {};
   }
 
+  MaybeFailure look_at_pooler() {
+    const size_t users = connection_.send_once(kPoolUsersSql, {connection_.named_pid()});
+    if (auto failure = finish()) return failure;
+    if (connection_.rows(users) == 0) return {};
+    const std::string size = SurveyConnection::pool_size(settings_, connection_.named_database());
+    if (size == "0") return {};  // no limit
+    found_.limits.push_back(
+        "connections " + (size.empty() ? kUsualPoolSize : size) + " " + connection_.text(users) +
+        " the pooler's pool_size for " + connection_.text(users, 0, 1) +
+        (size.empty() ? " is visible only to its stats_users. PgBouncer's default" : ""));
+    return {};
+  }
+
   MaybeFailure look_at_table() {
     const std::string table = qualified_name(settings_.table);
     const bool saves = !settings_.is_read_only && settings_.save_sql.empty();
@@ -153,7 +203,7 @@ class PostgresSurvey {
 
   const Settings& settings_;
   Findings& found_;
-  PostgresConnection connection_;
+  SurveyConnection connection_;
 };
 
 }  // namespace

@@ -151,13 +151,14 @@ void PgoutputReader::read_relation(WireReader& in) {
   in.name();   // the table
   in.skip(1);  // the kind of replica identity
   Relation& relation = relations_[oid] = {};
-  std::set<Bytes> identity;
+  std::set<std::string> identity;
   for (size_t left = in.number(2); left > 0 && !in.has_failed(); left--) {
     const bool is_in_identity = (in.number(1) & 1) != 0;
-    const Bytes name = in.name();
-    in.skip(8);  // the type and its modifier
+    Bytes name = in.name();
+    convert(name);  // otherwise its column counts as missing
+    in.skip(8);     // the type and its modifier
     relation.columns.emplace_back(name);
-    if (is_in_identity) identity.insert(name);
+    if (is_in_identity) identity.emplace(name);
   }
   const auto is_missing = [&](const PublishedColumn& each) {
     return !identity.contains(each.name);
@@ -225,9 +226,9 @@ bool PgoutputReader::add_key(const KeyLayout& layout, const Tuple& tuple, Change
     if (at >= tuple.size()) return false;
     if (tuple[at].kind == 'n') return true;
     const Cell& cell = tuple[at].kind == 'u' && at < old_.size() ? old_[at] : tuple[at];
-    if (cell.kind != 't' || !append_key_part(key_, cell.text, part.spelling)) {
+    Bytes text = cell.text;
+    if (cell.kind != 't' || !convert(text) || !append_key_part(key_, text, part.spelling))
       return false;
-    }
     if (&part == &layout.parts.back()) break;
     const bool is_time = part.spelling >= PublishedColumn::kTime;
     if (!is_time && key_.find(kKeySeparator, begin) != Bytes::npos) return true;
@@ -242,6 +243,15 @@ bool PgoutputReader::add_key(const KeyLayout& layout, const Tuple& tuple, Change
   changes.add(key_);
   follower.buffered_keys++;
   follower.buffered_bytes += key_.size();
+  return true;
+}
+
+// The result lasts until the next call.
+bool PgoutputReader::convert(Bytes& text) {
+  if (!append_text_) return true;
+  converted_.clear();
+  if (!append_text_(text, converted_)) return false;
+  text = converted_;
   return true;
 }
 

@@ -38,6 +38,10 @@ class PgoutputReader {
   // The limits hold for each follower, over all of its unreported transactions.
   explicit PgoutputReader(BufferedLimits limits = {}) : limits_(limits) {}
 
+  // For a database whose text is not UTF-8. The function appends a key or a name, or fails.
+  using AppendText = std::function<bool(Bytes text, std::string& utf8)>;
+  void convert_with(AppendText append) { append_text_ = std::move(append); }
+
   // The follower gets the changes of these relations from the next message on.
   void follow(FollowerId id, const FollowedRelations& followed);
   void forget(FollowerId id);
@@ -49,6 +53,8 @@ class PgoutputReader {
   // After a failure the reader is of no further use.
   Status read(Bytes message);
 
+  // Whether another stream may go on from here, which sends each open transaction from its start.
+  bool is_between_transactions() const { return open_.empty() && !is_in_block_; }
   bool has_commits() const { return !commits_.empty(); }
   // Reports the committed transactions that the snapshot shows, and forgets them.
   void take_commits(const XidSnapshot& snapshot,
@@ -94,10 +100,12 @@ class PgoutputReader {
   static void add_layouts(FollowerId id, const FollowedRelation& followed, Relation& relation);
   void remove_layouts(FollowerId id);
   bool add_key(const KeyLayout& layout, const Tuple& tuple, Changes& changes);
+  bool convert(Bytes& text);
   void cover_all(FollowerId id);
   void release(FollowerId id, const Changes& changes);
 
   const BufferedLimits limits_;
+  AppendText append_text_;
   std::map<FollowerId, Follower> followers_;
   std::unordered_map<uint32_t, Relation> relations_;  // by OID
   std::set<std::string> markers_;
@@ -109,7 +117,7 @@ class PgoutputReader {
 
   // These belong to the current message, and are members to save allocations.
   Tuple old_, new_;
-  std::string key_;
+  std::string key_, converted_;
 };
 
 }  // namespace cobnut::store_drivers

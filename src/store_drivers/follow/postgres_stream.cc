@@ -11,6 +11,7 @@
 #include "store_drivers/follow/replication_connection.h"
 #include "store_drivers/follow/shared_stream.h"
 #include "store_drivers/follow/streams.h"
+#include "store_drivers/follow/text_converter.h"
 #include "store_drivers/follow/xid_snapshot.h"
 #include "store_drivers/serving.h"
 #include "store_drivers/sql/postgres_slots.h"
@@ -26,6 +27,8 @@ constexpr int64_t kSnapshotPauseUsMin = 100, kSnapshotPauseUsMax = 10'000;
 constexpr int64_t kAbandonMsMax = 200;
 constexpr int64_t kLockedPauseMs = 100;    // before a locked table is inspected again
 constexpr int64_t kCancelGraceMs = 1'000;  // for the error of a statement that has timed out
+// A connection is renewed this long after its last wide message, and at most once in each pause.
+constexpr int64_t kRenewalDelayMs = 2'000, kRenewalPauseMs = 30'000, kRenewalMsMax = 2'000;
 constexpr size_t kAwaitedMarkersMax = 100'000;
 constexpr Bytes kLockTimeoutSqlstate = "55P03";
 
@@ -39,9 +42,9 @@ class PostgresStream {
       : settings_(std::move(settings)),
         subscribers_(subscribers),
         queries_(settings_),
-        replication_(settings_) {
+        replication_(std::make_unique<ReplicationConnection>(settings_)) {
     queries_.give_up_with(subscribers.wake_fd());
-    replication_.give_up_with(subscribers.wake_fd());
+    replication_->give_up_with(subscribers.wake_fd());
   }
 
   Failure run() {
@@ -51,11 +54,12 @@ class PostgresStream {
       if (auto failure = admit_one()) return *failure;
       if (slot_) {
         if (auto failure = send_marker()) return *failure;
-        if (auto failure = replication_.read(reader_)) return *failure;
+        if (auto failure = replication_->read(reader_)) return *failure;
         if (auto failure = report_visible()) return *failure;
         if (slot_->is_bypassed()) return another_server();
       }
       if (auto failure = answer_members()) return *failure;
+      if (is_renewal_due()) renew_connection();
     }
   }
 
@@ -155,32 +159,59 @@ class PostgresStream {
   MaybeFailure start() {
     take_new_feeds();  // a member with a longer timeout may have come
     const int64_t deadline_ms = next_deadline_ms();
-    if (auto failure = replication_.begin_session(silence_ms_max(settings_), deadline_ms))
+    if (auto failure = replication_->begin_session(silence_ms_max(settings_), deadline_ms))
       return failure;
     silence_ms_ = silence_ms_max(settings_);
+    if (const char* encoding = replication_->encoding()) {
+      converter_.emplace(settings_, queries_, encoding);
+      reader_.convert_with(std::bind_front(&TextConverter::append, &*converter_));
+    }
     if (auto failure = create_slot(deadline_ms)) {
       return monotonic_clock_ms() < deadline_ms ? *failure
                                                 : not_ready(settings_, Phase::kAwaitsEarlier);
     }
     // The two connections may have different servers.
-    const size_t slot = queries_.send_once(kFindSlotSql, {replication_.name()});
+    const size_t slot = queries_.send_once(kFindSlotSql, {replication_->name()});
     if (auto failure = queries_.finish(deadline_ms)) return failure;
     if (queries_.rows(slot) == 0) return another_server();
-    slot_.emplace(replication_.name());
-    return replication_.start(deadline_ms);
+    slot_.emplace(replication_->name());
+    return replication_->start(deadline_ms);
   }
 
   // A session that waits for a transaction does not notice that its connection has closed.
   MaybeFailure create_slot(int64_t deadline_ms) {
-    MaybeFailure failure = replication_.create_slot(deadline_ms);
+    MaybeFailure failure = replication_->create_slot(deadline_ms);
     if (!failure) return {};
     queries_.give_up_with(-1);
     queries_.send_once(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = $1",
-        {replication_.name()});
+        {replication_->name()});
     queries_.finish(monotonic_clock_ms() +
                     std::min<int64_t>(kAbandonMsMax, settings_.timeout_ms / 4));
     return failure;
+  }
+
+  // ---- Wide rows
+
+  bool is_renewal_due() const {
+    const int64_t widened_at_ms = replication_->widened_at_ms();
+    return widened_at_ms > 0 && !replication_->has_more() && reader_.is_between_transactions() &&
+           monotonic_clock_ms() >= std::max(widened_at_ms + kRenewalDelayMs, next_renewal_ms_);
+  }
+
+  // Only the end of a connection frees libpq's buffer. The next one goes on from the same position,
+  // so no member notices. If it cannot begin, as without a free slot, the old one stays.
+  void renew_connection() {
+    const int64_t now_ms = monotonic_clock_ms(), deadline_ms = now_ms + kRenewalMsMax;
+    next_renewal_ms_ = now_ms + kRenewalPauseMs;
+    auto next = std::make_unique<ReplicationConnection>(settings_);
+    next->give_up_with(subscribers_.wake_fd());
+    if (next->begin_session(silence_ms_, deadline_ms) ||
+        next->copy_slot(*replication_, deadline_ms) || next->start(deadline_ms) ||
+        slot_->is_bypassed())
+      return;
+    slot_.emplace(next->name());
+    replication_ = std::move(next);
   }
 
   // ---- Waiting
@@ -188,7 +219,7 @@ class PostgresStream {
   // PostgreSQL sends each row in a frame of its own. So after a report or many frames, the next
   // ones gather for a while, and share one wake-up and one snapshot. A PING ends that at once.
   int64_t next_gather_us() {
-    const uint64_t frames = replication_.frames() - gathered_frames_;
+    const uint64_t frames = replication_->frames() - gathered_frames_;
     const bool is_busy = std::exchange(has_reported_, false) || frames >= kBurstFramesMin;
     const bool awaits_marker = reader_.awaited_markers() > 0;
     if (is_busy || awaits_marker) gathered_frames_ += frames;
@@ -197,7 +228,7 @@ class PostgresStream {
   }
 
   int64_t next_wait_us(int64_t gather_us) {
-    if ((slot_ && replication_.has_more()) || wants_marker()) return 0;
+    if ((slot_ && replication_->has_more()) || wants_marker()) return 0;
     if (gather_us > 0) return gather_us;
     const int64_t us = needs_snapshot() ? snapshot_pause_us_ : kIdleWaitUs;
     const auto next = next_new_member();
@@ -209,7 +240,7 @@ class PostgresStream {
     const int64_t gather_us = next_gather_us();
     pollfd sockets[] = {{subscribers_.wake_fd(), POLLIN | POLLRDHUP, 0},
                         {queries_.socket(), POLLRDHUP, 0},
-                        {gather_us > 0 ? -1 : replication_.socket(), POLLIN, 0}};
+                        {gather_us > 0 ? -1 : replication_->socket(), POLLIN, 0}};
     static_assert(kIdleWaitUs < 1'000'000);
     const timespec limit{0, next_wait_us(gather_us) * 1'000};
     ppoll(sockets, std::size(sockets), &limit, nullptr);
@@ -220,7 +251,7 @@ class PostgresStream {
     if (reader_.awaited_markers() > kAwaitedMarkersMax)
       return unavailable("the stream is too far behind");
     if (reader_.awaited_markers() > 0 && sockets[2].revents == 0 &&
-        monotonic_clock_ms() - replication_.heard_at_ms() > silence_ms_) {
+        monotonic_clock_ms() - replication_->heard_at_ms() > silence_ms_) {
       return unavailable("the database has sent nothing on the stream for " + to_text(silence_ms_) +
                          " ms");
     }
@@ -257,7 +288,7 @@ class PostgresStream {
     }
     if (auto failure = queries_.check_host(queries_.text(read_only) == "on")) return failure;
     if (auto failure = check_standby_names(queries_.text(standbys))) return failure;
-    if (auto failure = replication_.confirm()) return failure;
+    if (auto failure = replication_->confirm()) return failure;
     reader_.await_marker(marker);
     std::vector<FollowerId> changed;
     for (const auto& [reply, id] : checks) {
@@ -339,9 +370,11 @@ class PostgresStream {
   Settings settings_;
   Subscribers& subscribers_;
   PostgresConnection queries_;
-  ReplicationConnection replication_;
+  std::unique_ptr<ReplicationConnection> replication_;
+  int64_t next_renewal_ms_ = 0;
   std::optional<LiveSlot> slot_;  // created when the first member has passed its inspection
   int64_t silence_ms_ = 0;        // PostgreSQL sends a keepalive after half of this time
+  std::optional<TextConverter> converter_;
   PgoutputReader reader_;
 
   std::map<FollowerId, Member> members_;

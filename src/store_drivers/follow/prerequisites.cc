@@ -73,17 +73,20 @@ constexpr char kTableNeedsSql[] = R"(,
 filtered AS (
   SELECT alone || name AS name FROM members WHERE member->>'prqual' IS NOT NULL
     OR member->>'prattrs' IS NOT NULL AND NOT member->'prattrs' @> to_jsonb(key)),
+for_all AS (SELECT FROM pg_publication WHERE pubname = 'cobnut' AND puballtables),
 parent AS (SELECT oid FROM relations WHERE oid = (TABLE named) AND has_primary_key),
 unpublished AS (
   SELECT alone || name AS name FROM relations WHERE oid IN (
     SELECT coalesce(CASE WHEN relispartition THEN (TABLE parent) END, oid) FROM leaves
       WHERE is_unpublished
     UNION SELECT oid FROM parent WHERE NOT EXISTS (TABLE leaves) AND NOT EXISTS (TABLE members))
-    AND NOT EXISTS (SELECT FROM pg_publication WHERE pubname = 'cobnut' AND puballtables))
+    AND NOT EXISTS (TABLE for_all))
 SELECT 0, format('%s is %s, so PostgreSQL cannot publish its changes', name, CASE relkind
     WHEN 'v' THEN 'a view' WHEN 'm' THEN 'a materialized view' WHEN 'f' THEN 'a foreign table'
     WHEN 'r' THEN 'unlogged' ELSE 'no table' END)
   FROM relations WHERE relkind NOT IN ('r', 'p') OR relkind = 'r' AND relpersistence = 'u'
+UNION SELECT 0, format('the publication cobnut is FOR ALL TABLES, but leaves out %s', name)
+  FROM leaves, for_all WHERE is_unpublished AND relpersistence <> 'u'
 UNION SELECT 0, format('%s has no replica identity%s; it needs such a primary key, not DEFERRABLE, '
     'or see "Replica identity" in docs/databases/follow-postgres.md', name,
     ' that includes ' || nullif(array_to_string($2, ', '), '')) FROM leaves WHERE NOT has_key

@@ -3,6 +3,8 @@
 #include "store_drivers/follow/replication_connection.h"
 
 #include <algorithm>
+#include <cinttypes>
+#include <cstdio>
 
 #include "base/random.h"
 
@@ -12,6 +14,8 @@ namespace {
 // Most receives in one read(). After them, commits and the client get their turn.
 constexpr int kReceivesMax = 32;
 constexpr size_t kBacklogBytesMin = 4096;  // a receive that brings less has emptied the socket
+constexpr int kWideFrameBytesMin = 4 << 20;
+constexpr int64_t kRepeatedWalBytesMax = 256 << 20;
 
 }  // namespace
 
@@ -19,7 +23,7 @@ ReplicationConnection::ReplicationConnection(const Settings& settings)
     : PostgresConnection(settings), name_("cobnut_" + random_hex(16)) {}
 
 // The timeouts end the slot of a program that is frozen, or was killed while the slot was made.
-// SQL_ASCII has no conversion, but PostgreSQL would fail at any value that is not UTF-8.
+// The stream has the database's encoding, because any value that UTF-8 lacks would end it.
 MaybeFailure ReplicationConnection::begin_session(int64_t silence_ms, int64_t deadline_ms) {
   MaybeFailure failure = connect(name_);
   // This fails behind a pooler that has made an ordinary session, which must not get the settings.
@@ -29,8 +33,7 @@ MaybeFailure ReplicationConnection::begin_session(int64_t silence_ms, int64_t de
   return run("SET wal_sender_timeout = " + to_text(silence_ms) +
                  "; SET lock_timeout = " + to_text(left_ms) +
                  "; SET DateStyle = ISO; SET bytea_output = hex;"
-                 " SELECT set_config('client_encoding', 'SQL_ASCII', false)"
-                 " WHERE getdatabaseencoding() = 'SQL_ASCII'",
+                 " SELECT set_config('client_encoding', getdatabaseencoding(), false)",
              deadline_ms);
 }
 
@@ -39,11 +42,32 @@ MaybeFailure ReplicationConnection::create_slot(int64_t deadline_ms) {
              deadline_ms);
 }
 
+// The copy decodes the WAL again from restart_lsn. If that would stall the stream, none is made,
+// and start() fails.
+MaybeFailure ReplicationConnection::copy_slot(const ReplicationConnection& other,
+                                              int64_t deadline_ms) {
+  received_ = other.received_;
+  confirmed_ = other.confirmed_;
+  frames_ = other.frames_;
+  return run("SELECT pg_copy_logical_replication_slot(slot_name, '" + name_ +
+                 "', true) FROM pg_replication_slots WHERE slot_name = '" + other.name_ +
+                 "' AND pg_current_wal_lsn() - restart_lsn < " + to_text(kRepeatedWalBytesMax),
+             deadline_ms);
+}
+
+const char* ReplicationConnection::encoding() const {
+  const char* name = PQparameterStatus(get(), "server_encoding");
+  return name == nullptr || Bytes(name) == "UTF8" || Bytes(name) == "SQL_ASCII" ? nullptr : name;
+}
+
 // Without `streaming`, a large transaction spills to disk, and its commit stalls the stream.
 MaybeFailure ReplicationConnection::start(int64_t deadline_ms) {
   heard_at_ms_ = monotonic_clock_ms();
-  return run("START_REPLICATION SLOT " + name_ +
-                 " LOGICAL 0/0 (proto_version '2', publication_names 'cobnut', messages 'true', "
+  char position[sizeof "FFFFFFFF/FFFFFFFF"];
+  snprintf(position, sizeof position, "%" PRIX32 "/%" PRIX32,
+           static_cast<uint32_t>(received_ >> 32), static_cast<uint32_t>(received_));
+  return run("START_REPLICATION SLOT " + name_ + " LOGICAL " + position +
+                 " (proto_version '2', publication_names 'cobnut', messages 'true', "
                  "streaming 'on')",
              deadline_ms);
 }
@@ -67,6 +91,7 @@ MaybeFailure ReplicationConnection::read(PgoutputReader& reader) {
     while (const int size = PQgetCopyData(get(), &frame, 1)) {
       if (size < 0) return cause_of_end();
       MaybeFailure failure = read_frame(Bytes(frame, size), reader);
+      if (size >= kWideFrameBytesMin) widened_at_ms_ = monotonic_clock_ms();
       PQfreemem(frame);
       if (failure) return failure;
       bytes += size;

@@ -22,13 +22,18 @@ class ReplicationConnection : private PostgresConnection {
   MaybeFailure begin_session(int64_t silence_ms, int64_t deadline_ms);
   // Waits for the transactions that have written and are still open.
   MaybeFailure create_slot(int64_t deadline_ms);
+  // Instead of that: the stream will go on after the last commit that `other` has read.
+  MaybeFailure copy_slot(const ReplicationConnection& other, int64_t deadline_ms);
   MaybeFailure start(int64_t deadline_ms);
+  const char* encoding() const;  // nullptr: the stream's text needs no conversion
 
   // Passes on a limited number of the messages that have arrived, and does not wait.
   MaybeFailure read(PgoutputReader& reader);
   bool has_more() const { return has_more_; }
   uint64_t frames() const { return frames_; }  // read() has seen this many
   int64_t heard_at_ms() const { return heard_at_ms_; }
+  // When a message of megabytes has last come; 0: never. libpq keeps its buffer for good.
+  int64_t widened_at_ms() const { return widened_at_ms_; }
   // Lets PostgreSQL free the WAL of all that read() has seen.
   MaybeFailure confirm();
 
@@ -41,7 +46,7 @@ class ReplicationConnection : private PostgresConnection {
   const std::string name_;
   uint64_t received_ = 0, confirmed_ = 0;  // positions in the WAL
   uint64_t frames_ = 0;
-  int64_t heard_at_ms_ = 0;
+  int64_t heard_at_ms_ = 0, widened_at_ms_ = 0;
   bool has_more_ = true;
 };
 

@@ -11,11 +11,13 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "store_drivers/sql/catalog_columns.h"
 
 namespace cobnut::store_drivers {
 namespace {
 
 constexpr size_t kListedTablesMax = 10'000;  // a longer list becomes kAnyTable
+constexpr size_t kRelatedTablesMax = 1'000;  // the same
 
 // How a change of one table spreads to other tables. Pure.
 class TableGraph {
@@ -27,11 +29,17 @@ class TableGraph {
   //   set      a delete updates them
   //   update   an update updates them
   //   part     `child` is a partition of `table`, or inherits from it
+  //   join     a foreign key joins the two, in any direction
   void add(const std::string& property, const std::string& table, const std::string& child) {
+    if (property == "join") children_[{property, child}].push_back(table);
     children_[{property, table}].push_back(child);
   }
 
   Names with_parts(const std::string& table) const { return closure({table}, {"part"}); }
+  // It is empty if there is no foreign key.
+  Names joined_to(const std::string& table) const {
+    return closure(children({table}, "join"), {"join"});
+  }
   // It has `table` itself only if the delete of one row can change another one there.
   Names reached_by_delete(const std::string& table) const;
 
@@ -76,6 +84,8 @@ TableGraph::Names TableGraph::closure(Names tables,
 // TableGraph:
 //   self    this is the map's table, and it is no view
 //   check   a constraint or a trigger sees the writes to this table
+//   code    it has a trigger or a rule
+//   target  a foreign key refers to its column `child`
 
 constexpr char kPostgresMayIdentifySql[] =
     "SELECT 1 WHERE has_function_privilege('pg_control_system()', 'EXECUTE')";
@@ -111,6 +121,7 @@ WITH RECURSIVE own(t) AS (
       ELSE 'set' END, tgrelid, tgconstrrelid FROM triggers WHERE routine ~ 'RI_FKey_(cascade|set)'
   UNION ALL SELECT 'cascade', t, 0 FROM code WHERE events & 8 > 0
   UNION ALL SELECT 'update', t, 0 FROM code WHERE events & 16 > 0
+  UNION ALL SELECT 'code', t, 0 FROM code
   UNION ALL SELECT 'check', t, 0 FROM unnest(ARRAY(TABLE own)) t
     WHERE t IN (SELECT t FROM code WHERE events & 20 > 0)
     OR (SELECT relrowsecurity FROM pg_class WHERE oid = t)
@@ -121,6 +132,21 @@ WITH RECURSIVE own(t) AS (
 )
 SELECT fact, (pg_identify_object('pg_class'::regclass, t, 0)).identity,
   (pg_identify_object('pg_class'::regclass, nullif(child, 0), 0)).identity FROM facts)sql";
+
+// Both tables of a foreign key have a trigger that names the other one. The limit ends the walk.
+constexpr char kPostgresRelatedSql[] = R"sql(
+WITH RECURSIVE walk(t) AS (
+  SELECT $1::text::regclass::oid
+  UNION SELECT unnest(ARRAY(SELECT inhrelid FROM pg_inherits WHERE inhparent = t
+      AND (SELECT relhassubclass FROM pg_class WHERE oid = t)
+    UNION ALL SELECT inhparent FROM pg_inherits WHERE inhrelid = t
+    UNION ALL SELECT tgconstrrelid FROM pg_trigger
+      WHERE tgrelid = t AND tgisinternal AND tgconstrrelid <> 0)) FROM walk
+), found AS (SELECT t FROM walk LIMIT $2::integer)
+SELECT 'join', (pg_identify_object('pg_class'::regclass, $1::text::regclass, 0)).identity,
+  (pg_identify_object('pg_class'::regclass, t, 0)).identity FROM found
+WHERE (SELECT count(*) FROM found) = $2::integer OR EXISTS (SELECT FROM pg_trigger
+  WHERE tgrelid = ANY(ARRAY(TABLE found)) AND tgisinternal AND tgconstrrelid <> 0))sql";
 
 // SQLite has only the text of a trigger or a check. A word in another place errs on the safe side.
 constexpr char kSqlitePropertiesSql[] = R"(
@@ -135,6 +161,8 @@ SELECT 'self', t, NULL FROM tables WHERE t = lower($1)
 UNION ALL SELECT 'cascade', parent, t FROM links WHERE on_delete = 'CASCADE'
 UNION ALL SELECT 'set', parent, t FROM links WHERE on_delete LIKE 'SET%'
 UNION ALL SELECT 'update', parent, t FROM links WHERE on_update NOT IN ('NO ACTION', 'RESTRICT')
+UNION ALL SELECT 'join', parent, t FROM links
+UNION ALL SELECT 'code', t, NULL FROM code
 UNION ALL SELECT 'cascade', t, NULL FROM code WHERE sql LIKE '%delete%'
 UNION ALL SELECT 'update', t, NULL FROM code WHERE sql LIKE '%update%'
 UNION ALL SELECT 'check', t, NULL FROM tables WHERE t = lower($1) AND (sql LIKE '%check%'
@@ -161,21 +189,28 @@ constexpr char kMysqlChecksSql[] = R"(
 SELECT 'check', LOWER(CONCAT(MIN(table_schema), '.', MIN(table_name))), NULL
 FROM information_schema.table_constraints WHERE table_schema = $1 AND table_name = $2
 HAVING COUNT(*) > 1)";
-// MariaDB opens each table of the schema for these two.
+// MariaDB opens each table of the schema for these three.
 constexpr char kMysqlTriggersSql[] = R"(
 SELECT fact, LOWER(CONCAT(event_object_schema, '.', event_object_table)), NULL
 FROM information_schema.triggers,
-  (SELECT 'cascade' fact UNION SELECT 'update' UNION SELECT 'check') f
+  (SELECT 'cascade' fact UNION SELECT 'update' UNION SELECT 'check' UNION SELECT 'code') f
 WHERE event_object_schema = $1 AND CASE fact WHEN 'cascade' THEN event_manipulation = 'DELETE'
-  WHEN 'update' THEN event_manipulation = 'UPDATE' ELSE event_manipulation <> 'DELETE' END)";
+  WHEN 'update' THEN event_manipulation = 'UPDATE'
+  WHEN 'check' THEN event_manipulation <> 'DELETE' ELSE TRUE END)";
 constexpr char kMysqlForeignKeysSql[] = R"(
 SELECT fact, IF(unique_constraint_schema = constraint_schema,
     LOWER(CONCAT(constraint_schema, '.', referenced_table_name)), 'elsewhere'),
   LOWER(CONCAT(constraint_schema, '.', table_name))
 FROM information_schema.referential_constraints,
-  (SELECT 'cascade' fact UNION SELECT 'set' UNION SELECT 'update') f
+  (SELECT 'cascade' fact UNION SELECT 'set' UNION SELECT 'update' UNION SELECT 'join') f
 WHERE constraint_schema = $1 AND CASE fact WHEN 'cascade' THEN delete_rule = 'CASCADE'
-  WHEN 'set' THEN delete_rule LIKE 'SET%' ELSE update_rule NOT IN ('NO ACTION', 'RESTRICT') END)";
+  WHEN 'set' THEN delete_rule LIKE 'SET%' WHEN 'join' THEN TRUE
+  ELSE update_rule NOT IN ('NO ACTION', 'RESTRICT') END)";
+constexpr char kMysqlTargetsSql[] = R"(
+SELECT DISTINCT 'target', LOWER(CONCAT(referenced_table_schema, '.', referenced_table_name)),
+  referenced_column_name
+FROM information_schema.key_column_usage
+WHERE table_schema = $1 AND referenced_table_name IS NOT NULL)";
 constexpr char kMysqlIsLargeSql[] =
     "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = $1 HAVING COUNT(*) > 200";
 
@@ -213,32 +248,37 @@ class LargeSchemas {
   std::map<std::string, Reading> readings_ GUARDED_BY(mutex_);
 };
 
-std::vector<std::string> list_of_tables(const TableGraph::Names& names) {
-  if (names.contains(kAnyTable) || names.size() > kListedTablesMax) return {kAnyTable};
+std::vector<std::string> list_of_tables(const TableGraph::Names& names,
+                                        size_t most = kListedTablesMax) {
+  if (names.contains(kAnyTable) || names.size() > most) return {kAnyTable};
   return {names.begin(), names.end()};
 }
 
 class CatalogQueries {
  public:
-  CatalogQueries(const Settings& settings, Database& database, TableCatalog& catalog)
-      : settings_(settings), database_(database), catalog_(catalog) {}
+  CatalogQueries(const Settings& settings, const SqlTable& table, Database& database,
+                 TableCatalog& catalog)
+      : settings_(settings), table_(table), reader_{database}, catalog_(catalog) {}
 
   MaybeFailure run() {
+    catalog_.columns = unknown_columns(table_).columns;
     if (settings_.kind == DriverKind::kPostgres) ask_postgres();
     if (settings_.kind == DriverKind::kSqlite) ask_sqlite();
     if (settings_.kind == DriverKind::kMysql) ask_mysql();
-    if (!failure_ && !self_.empty()) conclude();
-    return failure_;
+    if (!reader_.failure && !self_.empty()) conclude();
+    return reader_.failure;
   }
 
  private:
   void ask_postgres() {
-    if (!rows_of(kPostgresMayIdentifySql).empty()) {
-      for (const Cells& row : rows_of(kPostgresIdentitySql))
+    if (!reader_.rows_of(kPostgresMayIdentifySql).empty()) {
+      for (const Cells& row : reader_.rows_of(kPostgresIdentitySql))
         catalog_.database = row[0].value_or("");
     }
-    if (!settings_.table.empty())
-      add_properties(rows_of(kPostgresPropertiesSql, {table_name(settings_)}));
+    if (settings_.table.empty()) return;
+    const std::string name = table_name(settings_);
+    add_properties(reader_.rows_of(kPostgresPropertiesSql, {name}));
+    add_properties(reader_.rows_of(kPostgresRelatedSql, {name, to_text(kRelatedTablesMax + 1)}));
   }
 
   void ask_sqlite() {
@@ -246,19 +286,20 @@ class CatalogQueries {
     if (stat(settings_.address.c_str(), &file) == 0)
       catalog_.database = std::to_string(file.st_dev) + " " + std::to_string(file.st_ino);
     if (!settings_.table.empty())
-      add_properties(rows_of(kSqlitePropertiesSql, {settings_.table.back()}));
+      add_properties(reader_.rows_of(kSqlitePropertiesSql, {settings_.table.back()}));
   }
 
   void ask_mysql() {
-    const std::vector<Cells> server = rows_of(kMysqlIdentitySql);
+    const std::vector<Cells> server = reader_.rows_of(kMysqlIdentitySql);
     if (server.empty()) return;
     catalog_.database = server[0][0].value_or("");
     const std::vector<std::string>& names = settings_.table;
-    const std::string schema = names.size() > 1 ? names.front() : server[0][1].value_or("");
-    if (names.empty() || rows_of(kMysqlSeesAllSql, {schema}).empty()) return;
-    add_properties(rows_of(kMysqlSelfSql, {schema, names.back()}));
+    const std::string& schema = surroundings_.schema =
+        names.size() > 1 ? names.front() : server[0][1].value_or("");
+    if (names.empty() || reader_.rows_of(kMysqlSeesAllSql, {schema}).empty()) return;
+    add_properties(reader_.rows_of(kMysqlSelfSql, {schema, names.back()}));
     if (self_.empty()) return;
-    add_properties(rows_of(kMysqlChecksSql, {schema, names.back()}));
+    add_properties(reader_.rows_of(kMysqlChecksSql, {schema, names.back()}));
     add_properties(*properties_of_mysql_schema(schema));
   }
 
@@ -266,10 +307,12 @@ class CatalogQueries {
     static LargeSchemas large;  // a process serves one address
     if (LargeSchemas::Properties known = large.find(schema)) return known;
     const int64_t began_ms = monotonic_clock_ms();
-    auto properties = std::make_shared<std::vector<Cells>>(rows_of(kMysqlTriggersSql, {schema}));
-    for (Cells& row : rows_of(kMysqlForeignKeysSql, {schema}))
-      properties->push_back(std::move(row));
-    if (!rows_of(kMysqlIsLargeSql, {schema}).empty())
+    auto properties =
+        std::make_shared<std::vector<Cells>>(reader_.rows_of(kMysqlTriggersSql, {schema}));
+    for (const char* query : {kMysqlForeignKeysSql, kMysqlTargetsSql}) {
+      for (Cells& row : reader_.rows_of(query, {schema})) properties->push_back(std::move(row));
+    }
+    if (!reader_.rows_of(kMysqlIsLargeSql, {schema}).empty())
       large.keep(schema, properties, monotonic_clock_ms() - began_ms);
     return properties;
   }
@@ -283,17 +326,20 @@ class CatalogQueries {
     if (settings_.delete_sql.empty()) catalog_.reached = list_of_tables(reached);
     if (!settings_.save_sql.empty()) return;
     catalog_.tables = list_of_tables(tables);
-    catalog_.has_checks = std::ranges::any_of(
-        tables, [this](const std::string& table) { return checked_.contains(table); });
-  }
-
-  // After the first failure it asks nothing more.
-  std::vector<Cells> rows_of(const char* query, const std::vector<std::string>& texts = {}) {
-    const Sql sql{.text = query, .parameters = std::vector(texts.size(), Column::kText)};
-    SqlCall call{&sql};
-    for (const std::string& text : texts) call.parameters.push_back(&text);
-    if (!failure_) failure_ = database_.read(call);
-    return failure_ ? std::vector<Cells>() : std::move(call.rows);
+    const auto has = [&](const char* property) {
+      return std::ranges::any_of(tables, [&](const std::string& table) {
+        return marks_.contains({property, table});
+      });
+    };
+    TableColumns columns = query_columns(settings_, table_, surroundings_, reader_);
+    catalog_.has_checks = has("check") || columns.has_limits;
+    catalog_.has_code = has("code") || !settings_.delete_sql.empty();
+    catalog_.columns = std::move(columns.columns);
+    TableGraph::Names related = graph_.joined_to(self_);
+    if (columns.has_further_key) related.merge(graph_.with_parts(self_));
+    if (settings_.kind == DriverKind::kMysql && related.contains(kOtherSchemas))
+      related = {kAnyTable};
+    catalog_.related = list_of_tables(related, kRelatedTablesMax);
   }
 
   void add_properties(const std::vector<Cells>& rows) {
@@ -301,8 +347,10 @@ class CatalogQueries {
       const std::string property = row[0].value_or(""), table = row[1].value_or("");
       if (property == "self") {
         self_ = table;
-      } else if (property == "check") {
-        checked_.insert(table);
+      } else if (property == "check" || property == "code") {
+        marks_.emplace(property, table);
+      } else if (property == "target") {
+        if (table == self_) surroundings_.referenced.insert(row[2].value_or(""));
       } else {
         graph_.add(property, table, row[2].value_or(kAnyTable));
       }
@@ -310,18 +358,20 @@ class CatalogQueries {
   }
 
   const Settings& settings_;
-  Database& database_;
+  const SqlTable& table_;
+  CatalogReader reader_;
   TableCatalog& catalog_;
-  MaybeFailure failure_;
   std::string self_;
-  TableGraph::Names checked_;
+  std::set<std::pair<std::string, std::string>> marks_;  // a property, and its table
+  TableSurroundings surroundings_;
   TableGraph graph_;
 };
 
 }  // namespace
 
-MaybeFailure query_catalog(const Settings& settings, Database& database, TableCatalog& catalog) {
-  return CatalogQueries(settings, database, catalog).run();
+MaybeFailure query_catalog(const Settings& settings, const SqlTable& table, Database& database,
+                           TableCatalog& catalog) {
+  return CatalogQueries(settings, table, database, catalog).run();
 }
 
 }  // namespace cobnut::store_drivers

@@ -8,6 +8,7 @@
 namespace cobnut::store_drivers {
 
 // What it cannot find out keeps its default in `catalog`, also after a failure.
-MaybeFailure query_catalog(const Settings& settings, Database& database, TableCatalog& catalog);
+MaybeFailure query_catalog(const Settings& settings, const SqlTable& table, Database& database,
+                           TableCatalog& catalog);
 
 }  // namespace cobnut::store_drivers

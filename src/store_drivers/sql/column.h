@@ -44,7 +44,6 @@ struct Column {
   std::string default_sql = "DEFAULT";
   std::string sized_type_sql;  // as type_sql, with its length or its digits
   bool is_vector = false;      // it has MySQL's type VECTOR
-  bool lacks_default = false;  // false if that is unknown
 
   bool operator==(const Column&) const = default;
 

@@ -1,11 +1,13 @@
 // What the SQL driver needs from a database: one session, which runs statements in
-// transactions. One thread. The comments of this directory cite these rules:
+// transactions. Each map has a Database, and those of one client share their session. One thread.
+// The comments of this directory cite these rules:
 //
-//   Q1  Each transaction first checks that the session still holds its name, if it has taken one.
+//   Q1  Each transaction first checks that the session still holds the name of each of its maps
+//       that has taken one.
 //   Q2  Each transaction checks that the columns are those that describe() has seen. Otherwise it
 //       fails, and is_outdated() is true until the next describe().
 //   Q3  After a failure no transaction is open, or the failure ends the session. Then the caller
-//       closes it.
+//       closes it, or calls release_name(). The exception is a violation after set_savepoint().
 //   Q4  A failure is kFailed only if the same statement works when it touches no row.
 //   Q5  Among several hosts, each transaction checks that the primary still accepts writes.
 //       Otherwise the session ends, and its rows are not used.
@@ -28,6 +30,8 @@ namespace cobnut::store_drivers {
 
 constexpr size_t kPreparedStatementsMax = 256;  // for each session
 
+class Database;
+
 // One run of a statement.
 struct SqlCall {
   const Sql* sql;
@@ -35,6 +39,8 @@ struct SqlCall {
 
   std::vector<Cells> rows;
   bool has_changed = false;  // the database counts at least one changed row
+  bool has_run = false;      // these results are valid, also if a later call has failed
+  Database* map = nullptr;   // nullptr: the one that is called. Only for remote databases
 
   size_t keys() const { return parameters.size() / sql->parameters.size(); }  // if it takes keys
 };
@@ -62,7 +68,7 @@ inline Failure nobody_to_join() {
 
 // Reclassifies the failure of an operation that involves no key or value of a client.
 inline Failure as_store_wide(Failure failure) {
-  if (failure.ends_session()) return failure;
+  if (failure.ends_session() || failure.extent == Failure::kRequest) return failure;
   failure.cause =
       failure.cause == Failure::kTryAgain ? Failure::kUnavailable : Failure::kMisconfigured;
   return failure;
@@ -80,21 +86,34 @@ void swap_sessions(Session& own, std::unique_ptr<DatabaseSession>& other) {
   std::swap(own, static_cast<Session&>(*other));
 }
 
+// What the maps of a client share. Each database adds its connection.
+struct SharedSession {
+  int64_t deadline_ms = 0;
+  int table_wait_ms = 0;     // how long the request waits for a locked table; 0: its whole timeout
+  bool is_changing = false;  // a transaction that may write is open
+  bool has_savepoint = false;
+  const Database* failed_map = nullptr;  // the map to which the last failure belongs
+};
+
 class Database {
  public:
-  explicit Database(const Settings& settings) : settings_(settings) {}
+  Database(const Settings& settings, SharedSession& session)
+      : settings_(settings), session_(session) {}
   virtual ~Database() = default;
+
+  virtual std::unique_ptr<Database> share_session(const Settings& settings) = 0;
+  SharedSession& session() const { return session_; }
 
   virtual MaybeFailure open() = 0;
   virtual bool is_open() = 0;  // as far as can be seen without waiting
-  virtual void close() = 0;
+  virtual void close() = 0;    // the caller closes all maps of the session
   virtual const Endpoint* endpoint() const { return nullptr; }  // a file has none
   // REQUIRES: it has an endpoint, and neither session holds a name or is in a transaction.
   virtual void swap_session(std::unique_ptr<DatabaseSession>& /*other*/) {}
 
   // All that follows must end within the timeout, counted from now.
-  void start_clock() { deadline_ms_ = monotonic_clock_ms() + settings_.timeout_ms; }
-  int64_t time_left_ms() const { return deadline_ms_ - monotonic_clock_ms(); }
+  void start_clock() { session_.deadline_ms = monotonic_clock_ms() + settings_.timeout_ms; }
+  int64_t time_left_ms() const { return session_.deadline_ms - monotonic_clock_ms(); }
 
   // Lists the result columns of all_columns_sql().
   virtual MaybeFailure describe(std::vector<Column>& columns) = 0;
@@ -107,7 +126,10 @@ class Database {
 
   // Runs the call in a transaction of its own.
   virtual MaybeFailure read(SqlCall& call) = 0;
-  // Runs the calls in their order. It begins a transaction that may write, unless one is open.
+  // Makes this map part of a transaction that may write, which it begins unless one is open. The
+  // next change() may report its failure. REQUIRES: no call has run in that transaction.
+  virtual MaybeFailure enter() = 0;
+  // Runs the calls in their order. REQUIRES: their maps have entered the open transaction.
   virtual MaybeFailure change(std::span<SqlCall> calls) = 0;
   // Finds out whether a call of change() without `has_changed` changes rows through a trigger.
   virtual MaybeFailure find_uncounted_change(SqlCall& /*call*/) { return {}; }
@@ -115,11 +137,15 @@ class Database {
   virtual bool has_met_duplicate() const { return false; }
   // Whether ON CONFLICT has failed on the table, as it does with a DEFERRABLE key.
   virtual bool refuses_upserts() const { return false; }
+  // From now on, a violation undoes only what follows the last savepoint.
+  virtual MaybeFailure set_savepoint() = 0;
   virtual MaybeFailure commit() = 0;
   virtual MaybeFailure roll_back() = 0;
 
   // Makes this session the holder of the name. The previous holder commits nothing afterwards.
   virtual MaybeFailure take_name(const FenceRequest& request, Claim& claim) = 0;
+  // Rolls back, and gives up all that take_name() has taken, also in vain. Other names stay.
+  virtual MaybeFailure release_name() = 0;
   // Whether another session has taken the name that an earlier session of this object held.
   virtual bool has_successor() = 0;
 
@@ -140,10 +166,12 @@ class Database {
     return failure;
   }
   // The database's own timeouts should end all work before this time.
-  int64_t give_up_ms() const { return deadline_ms_ + settings_.timeout_ms / 4 + kGraceMs; }
+  int64_t give_up_ms() const { return session_.deadline_ms + settings_.timeout_ms / 4 + kGraceMs; }
   static Failure read_only() {
-    return misconfigured(
-        "the database is read-only, as a standby is; a map that writes needs the primary");
+    return {
+        .cause = Failure::kMisconfigured,
+        .text = "the database is read-only, as a standby is; a map that writes needs the primary",
+        .extent = Failure::kSession};
   }
   static Failure name_is_lost() {
     return unavailable(
@@ -158,7 +186,7 @@ class Database {
   static constexpr int kGraceMs = 500;  // lets the database's own timeout come first
 
   const Settings& settings_;
-  int64_t deadline_ms_ = 0;
+  SharedSession& session_;
   bool is_outdated_ = true;
 };
 

@@ -18,7 +18,8 @@ class PostgresDialect final : public SqlDialect {
                     .has_strict_types = true,
                     .lock_rows = " FOR NO KEY UPDATE",
                     .before_values = " OVERRIDING SYSTEM VALUE",
-                    .may_group_sql = kIsPlainSql}) {}
+                    .may_group_sql = kIsPlainSql,
+                    .defaults_sql = kDefaultsSql}) {}
 
   // The cast drops the padding.
   std::string key_part(const Column& column) const override {
@@ -62,6 +63,12 @@ class PostgresDialect final : public SqlDialect {
       "SELECT 1 FROM pg_class c WHERE oid = $1::regclass AND relkind = 'r' AND NOT relhasrules"
       " AND NOT relrowsecurity"
       " AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal)";
+  // A domain may bring a default. A view may have those of its table, which are unknown.
+  static constexpr char kDefaultsSql[] =
+      "SELECT attname, coalesce(pg_get_expr(adbin, adrelid), pg_get_expr(typdefaultbin, 0), 'NULL')"
+      " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_class c ON c.oid = attrelid"
+      " LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum WHERE attrelid = $1::regclass"
+      " AND attnum > 0 AND attidentity = '' AND (atthasdef OR relkind <> 'v')";
 };
 
 // Any column can hold values of any type.

@@ -40,6 +40,8 @@ class SqlDialect {
     const char* before_values = "";  // an INSERT has this before VALUES
     // table name -> a row if INSERTs may share a statement. Empty: they always may.
     const char* may_group_sql = "";
+    // table name -> column, the expression of its default. Empty: see Column::default_sql.
+    const char* defaults_sql = "";
     // A query for keys has a further text for each of these numbers of keys, in rising order.
     std::vector<size_t> key_lists;
   };

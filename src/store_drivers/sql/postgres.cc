@@ -10,11 +10,11 @@
 #include "store_drivers/sql/postgres_connection.h"
 #include "store_drivers/sql/postgres_fence.h"
 #include "store_drivers/sql/postgres_slots.h"
+#include "store_drivers/sql/postgres_types.h"
 
 namespace cobnut::store_drivers {
 namespace {
 
-constexpr int kLengthHeaderBytes = 4;  // which the modifier of char and varchar includes
 constexpr size_t kClockReadsMax = 32;  // in one pipeline
 // A plan that reads a small table from end to end must not last while that table grows.
 constexpr size_t kCallsOfPlansMax = 20'000;
@@ -36,16 +36,14 @@ constexpr char kLimitWaitsSql[] =
     "SELECT set_config('lock_timeout', $2, true), set_config('statement_timeout', greatest(1,"
     " least(nullif($3::integer, 0), $1::integer -"
     " (1000 * date_part('epoch', clock_timestamp() - now()))::integer))::text, true)";
+constexpr char kLimitTableWaitSql[] = "SELECT set_config('lock_timeout', $1, true)";
 // A description does not show these.
 constexpr char kGeneratedSql[] =
     "SELECT array_agg(attnum ORDER BY attnum) FROM pg_attribute"
     " WHERE attrelid = ANY($1) AND (attgenerated <> '' OR attidentity = 'a')";
-// A domain may bring a default. So may a view, which has no system columns.
 constexpr char kTraitsSql[] =
     "SELECT format_type(t.oid, -1), typname = 'citext', collisdeterministic IS FALSE,"
-    " attgenerated <> '' OR attidentity = 'a', format_type(t.oid, $4),"
-    " NOT atthasdef AND attidentity = '' AND atttypid = t.oid"
-    "  AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = $1 AND attnum < 0)"
+    " attgenerated <> '' OR attidentity = 'a', format_type(t.oid, $4)"
     " FROM pg_type t LEFT JOIN pg_attribute ON attrelid = $1 AND attnum = $2"
     " LEFT JOIN pg_collation c ON c.oid = attcollation WHERE t.oid = $3";
 constexpr char kKeyRankSql[] =
@@ -70,48 +68,6 @@ constexpr char kMayAwaitStandbysSql[] =
     " to_regprocedure('pg_logical_emit_message(boolean, text, text)'),"
     " to_regprocedure('pg_logical_emit_message(boolean, text, text, boolean)')), 'EXECUTE')";
 
-Column column_of_result(const PGresult* result, int index) {
-  const std::string name = PQfname(result, index);
-  const int modifier = PQfmod(result, index);
-  const Oid type = PQftype(result, index);
-  switch (type) {
-    case kSmallintOid:
-      return {name, Column::kInteger, INT16_MAX};
-    case kIntegerOid:
-      return {name, Column::kInteger, INT32_MAX};
-    case kBigintOid:
-      return {name, Column::kInteger};
-    case kTextOid:
-    case kCharOid:
-    case kVarcharOid:
-      return {name, Column::kText, modifier < 0 ? INT64_MAX : modifier - kLengthHeaderBytes,
-              type == kCharOid};
-    case kByteaOid:
-      return {name, Column::kBytes};
-    case kUuidOid:
-      return {name, Column::kUuid};
-    case kTimestampOid:
-    case kTimestamptzOid:
-      return {name, Column::kTimestamp};
-    default:
-      return {name, Column::kOther};
-  }
-}
-
-// The modifier of a time is its scale. That of numeric has the scale in 11 bits, with a sign.
-KeyForm key_form_of_type(Oid type, int modifier) {
-  constexpr Oid kDateOid = 1082, kTimeOid = 1083, kNumericOid = 1700;
-  const size_t of_time = modifier < 0 ? 6 : modifier;
-  if (type == kDateOid) return {KeyForm::kDate};
-  if (type == kTimeOid) return {KeyForm::kTime, of_time};
-  if (type == kTimestampOid) return {KeyForm::kDateTime, of_time};
-  if (type == kTimestamptzOid) return {KeyForm::kZonedDateTime, of_time};
-  if (type != kNumericOid) return {};
-  if (modifier < 0) return {KeyForm::kDecimal};
-  const size_t scale = (modifier - kLengthHeaderBytes) & 0x7ff;
-  return scale < 0x400 ? KeyForm{KeyForm::kDecimal, scale} : KeyForm{};
-}
-
 std::string fingerprint_of(const PGresult* description) {
   std::string text;
   for (int i = 0; i < PQnfields(description); i++) {
@@ -123,13 +79,43 @@ std::string fingerprint_of(const PGresult* description) {
   return text;
 }
 
+class Postgres;
+
+// The replies to the statements with which a map enters a transaction.
+struct Opening {
+  Postgres* map;
+  size_t fence = 0;  // 0: the map holds no name
+  size_t description = 0;
+  size_t last = 0;  // about generated columns, unless it is the description
+};
+
+struct SharedPostgres : SharedSession {
+  explicit SharedPostgres(const Settings& settings) : connection(settings) {}
+
+  PostgresConnection connection;
+
+  // The current transaction.
+  bool has_our_formats = false;
+  std::string time_at_begin_ms;
+  size_t set_up = 0;              // the reply to kSetUpSql
+  std::vector<Opening> openings;  // until their replies are judged
+  MaybeFailure failure;           // these three outlast the rollback that follows it
+  std::string sqlstate;
+  size_t failed_reply = 0;
+};
+
 class Postgres final : public Database {
  public:
-  explicit Postgres(const Settings& settings)
-      : Database(settings),
+  Postgres(const Settings& settings, const std::shared_ptr<SharedPostgres>& shared)
+      : Database(settings, *shared),
         all_columns_sql_(all_columns_sql(settings)),
-        connection_(settings),
+        shared_(shared),
+        connection_(shared->connection),
         fence_(settings, connection_) {}
+
+  std::unique_ptr<Database> share_session(const Settings& settings) override {
+    return std::make_unique<Postgres>(settings, shared_);
+  }
 
   MaybeFailure open() override { return connection_.open(); }
   bool is_open() override { return connection_.is_open(); }
@@ -139,17 +125,19 @@ class Postgres final : public Database {
   }
   void close() override {
     connection_.close();
-    holds_name_ = is_changing_ = refuses_upserts_ = false;
+    may_have_locks_ = false;
+    holds_name_ = refuses_upserts_ = session_.is_changing = session_.has_savepoint = false;
     is_outdated_ = true;
-    opening_.reset();
+    shared_->openings.clear();
   }
 
   // The description locks the table, so the later queries see the same columns.
   MaybeFailure describe(std::vector<Column>& columns) override {
     is_outdated_ = true;
-    const Opening opening = begin(Access::kRead);
+    const Opening opening = begin_read();
     if (auto failure = finish()) return failure;
-    if (settings_.is_check && !settings_.is_read_only && connection_.cell(opening.set_up) == "on") {
+    if (settings_.is_check && !settings_.is_read_only &&
+        connection_.cell(shared_->set_up) == "on") {
       return read_only();
     }
     const PGresult* description = connection_.reply(opening.description);
@@ -158,7 +146,6 @@ class Postgres final : public Database {
     tables_ = "{0";
     for (int i = 0; i < PQnfields(description); i++) {
       columns.push_back(column_of_result(description, i));
-      columns.back().form = key_form_of_type(PQftype(description, i), PQfmod(description, i));
       const std::string table = to_text(PQftable(description, i));
       if (!tables_.ends_with("," + table)) tables_ += "," + table;
       const std::string number = to_text(PQftablecol(description, i));
@@ -193,49 +180,59 @@ class Postgres final : public Database {
     if (!failure || failure->cause == Failure::kRefused) return {};  // a domain may refuse NULL
     if (failure->cause != Failure::kFailed) return failure;
     // Loads go on while the right to write is revoked.
-    if (sqlstate_ == "42501" && !settings_.is_check) return {};
-    return misconfigured((sqlstate_ == "42P10" ? "no unique key: " : "") + failure->text);
+    if (shared_->sqlstate == "42501" && !settings_.is_check) return {};
+    return misconfigured((shared_->sqlstate == "42P10" ? "no unique key: " : "") + failure->text);
   }
 
   MaybeFailure read(SqlCall& call) override {
     if (time_left_ms() <= 0) return out_of_time();
     if (auto failure = check_slots(settings_, connection_, give_up_ms())) return failure;
-    begin(Access::kRead);
+    begin_read();
     const size_t reply = connection_.send(call);
     connection_.send_commit();
     const MaybeFailure failure = finish();
     if (!failure) take_result(reply, call);
     // The database's encoding lacks a character of the key, which is therefore absent.
-    const bool is_unknown_key = sqlstate_ == "22P05" && call.sql->takes_keys && call.keys() == 1;
+    const bool is_unknown_key =
+        shared_->sqlstate == "22P05" && call.sql->takes_keys && call.keys() == 1;
     return !failure || is_unknown_key ? MaybeFailure() : blame(*failure, call);
   }
 
+  MaybeFailure enter() override {
+    if (!session_.is_changing) send_set_up(Access::kWrite);
+    send_opening();
+    return {};
+  }
+
   MaybeFailure change(std::span<SqlCall> calls) override {
-    if (time_left_ms() <= 0) return roll_back().value_or(out_of_time());
-    if (!is_changing_) begin(Access::kWrite);
+    if (time_left_ms() <= 0) {
+      if (auto failure = finish()) return failure;
+      return roll_back().value_or(out_of_time());
+    }
+    session_.failed_map = this;
     std::vector<size_t> replies(calls.size());
     for (size_t i = 0; i < calls.size(); i++) {
       const bool is_query = calls[i].sql->takes_keys;
-      if (i % (1 + calls.size() / kClockReadsMax) == 0 || is_query != has_our_formats_)
+      if (i % (1 + calls.size() / kClockReadsMax) == 0 || is_query != shared_->has_our_formats)
         send_limits(is_query);
       replies[i] = connection_.send(calls[i]);
     }
     calls_of_plans_ += calls.size();
-    if (auto failure = finish()) {
-      const size_t failed = std::ranges::lower_bound(replies, failed_reply_) - replies.begin();
-      if (failed == calls.size()) return failure;
-      // Only running ON CONFLICT shows a DEFERRABLE key, which may also be behind a view.
-      if (sqlstate_ == "55000" && failure->cause == Failure::kFailed &&
-          !calls[failed].sql->is_own && !std::exchange(refuses_upserts_, true))
-        return outdated();
-      return blame(*failure, calls[failed]);
+    if (auto failure = receive()) {
+      return failure->ends_session() ? *failure : undo(*failure);
     }
-    for (size_t i = 0; i < calls.size(); i++) take_result(replies[i], calls[i]);
-    return {};
+    size_t done = 0;
+    for (; done < calls.size() && replies[done] < shared_->failed_reply; done++)
+      take_result(replies[done], calls[done]);
+    if (!shared_->failure) return {};
+    const Failure failure = undo(*shared_->failure);
+    if (done == calls.size()) return failure;
+    return static_cast<Postgres*>(calls[done].map ? calls[done].map : this)
+        ->explain(failure, calls[done]);
   }
 
   bool refuses_upserts() const override { return refuses_upserts_; }
-  bool has_met_duplicate() const override { return refuses_upserts_ && sqlstate_ == "23505"; }
+  bool has_met_duplicate() const override { return shared_->sqlstate == "23505"; }
 
   // A trigger that returns NULL hides its work from the count. A rehearsal's statistics show it.
   MaybeFailure find_uncounted_change(SqlCall& call) override {
@@ -257,32 +254,54 @@ class Postgres final : public Database {
     return {};
   }
 
+  // A rollback to it restores the formats too.
+  MaybeFailure set_savepoint() override {
+    if (shared_->has_our_formats) send_limits(false);
+    if (session_.has_savepoint) connection_.send_once("RELEASE cobnut");
+    connection_.send_once("SAVEPOINT cobnut");
+    session_.has_savepoint = true;
+    return {};
+  }
+
   // COMMIT has a pipeline of its own. Otherwise a batch that we have given up could commit later.
   MaybeFailure commit() override {
-    if (has_our_formats_) send_limits(false);  // for deferred triggers
+    if (shared_->has_our_formats) send_limits(false);  // for deferred triggers
     if (may_await_standbys_) connection_.send(kAwaitStandbysSql);
     // A COMMIT that fails would give a pinned session back to the pooler.
     if (connection_.is_pinned()) connection_.send_once("SET CONSTRAINTS ALL IMMEDIATE");
     const size_t committed = connection_.send_commit();
-    is_changing_ = false;
+    session_.is_changing = session_.has_savepoint = false;
     const MaybeFailure failure = finish();
     // A foreign table's server may have committed before its connection broke.
-    const bool is_unknown = sqlstate_.starts_with("08") || sqlstate_.starts_with("57P") ||
-                            sqlstate_ == "40003" || failed_reply_ > committed;
+    const bool is_unknown = shared_->sqlstate.starts_with("08") ||
+                            shared_->sqlstate.starts_with("57P") || shared_->sqlstate == "40003" ||
+                            shared_->failed_reply > committed;
     return failure && is_unknown ? unavailable(failure->text) : failure;
   }
 
   MaybeFailure roll_back() override {
-    is_changing_ = false;
+    session_.is_changing = session_.has_savepoint = false;
     connection_.send_rollback();
     const MaybeFailure failure = connection_.finish(give_up_ms());
     return failure ? unavailable(failure->text) : failure;
   }
 
   MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
+    may_have_locks_ = true;
+    session_.table_wait_ms = 0;  // a predecessor may take longer to end
     send_set_up(Access::kRead);
     if (auto failure = fence_.take(request, claim, give_up_ms())) return failure;
     holds_name_ = true;
+    connection_.send_commit();
+    return finish();
+  }
+
+  MaybeFailure release_name() override {
+    holds_name_ = false;
+    if (auto failure = roll_back()) return failure;
+    if (!std::exchange(may_have_locks_, false)) return {};
+    send_set_up(Access::kRead);
+    fence_.send_release();
     connection_.send_commit();
     return finish();
   }
@@ -291,83 +310,111 @@ class Postgres final : public Database {
 
  private:
   enum class Access : uint8_t { kRead, kWrite };
-  // The replies to the statements that begin a transaction.
-  struct Opening {
-    size_t fence = 0;  // 0: the session holds no name
-    size_t set_up = 0, description = 0;
-    size_t last = 0;  // about generated columns, unless it is the description
-  };
 
   // A read needs a snapshot from after its wait for the table, which may have been rewritten.
-  Opening send_set_up(Access access) {
+  void send_set_up(Access access) {
     connection_.send_begin(access == Access::kRead ? "BEGIN ISOLATION LEVEL READ COMMITTED"
                                                    : "BEGIN");
-    Opening opening{.fence = holds_name_ ? fence_.send_check() : 0};
+    session_.is_changing = access == Access::kWrite;
+    shared_->time_at_begin_ms = to_text(std::max<int64_t>(time_left_ms(), 1));
+    shared_->has_our_formats = access == Access::kRead;
+    shared_->set_up =
+        connection_.send(std::string(kSetUpSql) + (shared_->has_our_formats ? kOurFormatsSql : ""),
+                         {shared_->time_at_begin_ms, to_text(settings_.timeout_ms + kGraceMs)});
+    if (session_.table_wait_ms > 0)
+      connection_.send(kLimitTableWaitSql, {to_text(session_.table_wait_ms)});
+  }
+
+  void send_limits(bool with_our_formats) {
+    std::string sql = kLimitWaitsSql;
+    if (std::exchange(shared_->has_our_formats, with_our_formats) != with_our_formats)
+      sql += with_our_formats ? kOurFormatsSql : kDefaultFormatsSql;
+    connection_.send(sql, {shared_->time_at_begin_ms, to_text(settings_.timeouts.lock_ms),
+                           to_text(settings_.timeouts.statement_ms)});
+  }
+
+  Opening begin_read() {
+    send_set_up(Access::kRead);
+    return send_opening();
+  }
+
+  Opening send_opening() {
+    Opening opening{.map = this, .fence = holds_name_ ? fence_.send_check() : 0};
     if (is_outdated_ || calls_of_plans_ > kCallsOfPlansMax) {
       connection_.forget_plans();
       calls_of_plans_ = 0;
     }
     if (!is_outdated_) connection_.keep_plans_for(all_columns_sql_, fingerprint_);
-    time_at_begin_ms_ = to_text(std::max<int64_t>(time_left_ms(), 1));
-    has_our_formats_ = access == Access::kRead;
-    opening.set_up =
-        connection_.send(std::string(kSetUpSql) + (has_our_formats_ ? kOurFormatsSql : ""),
-                         {time_at_begin_ms_, to_text(settings_.timeout_ms + kGraceMs)});
-    return opening;
-  }
-
-  void send_limits(bool with_our_formats) {
-    std::string sql = kLimitWaitsSql;
-    if (std::exchange(has_our_formats_, with_our_formats) != with_our_formats)
-      sql += with_our_formats ? kOurFormatsSql : kDefaultFormatsSql;
-    connection_.send(sql, {time_at_begin_ms_, to_text(settings_.timeouts.lock_ms),
-                           to_text(settings_.timeouts.statement_ms)});
-  }
-
-  Opening begin(Access access) {
-    Opening opening = send_set_up(access);
-    is_changing_ = access == Access::kWrite;
     // Parsing takes the table's lock for writes. So the short lock timeout is left to the rows.
-    if (is_changing_ && settings_.delete_sql.empty()) {
+    if (session_.is_changing && settings_.delete_sql.empty()) {
       connection_.send_description("DELETE FROM " + table_name(settings_));
     }
     opening.last = opening.description = connection_.send_description(all_columns_sql_);
     if (!is_outdated_ && settings_.has_hashes() && !settings_.is_read_only) {
       opening.last = connection_.send(kGeneratedSql, {tables_});
     }
-    opening_ = opening;
-    return opening;
+    return shared_->openings.emplace_back(opening);
   }
 
   // Waits for all that has been sent, and keeps Q1 to Q3.
   MaybeFailure finish() {
-    MaybeFailure failure = connection_.finish(give_up_ms());
-    sqlstate_ = connection_.sqlstate();
-    failed_reply_ = connection_.failed_reply();
-    const std::optional<Opening> opening = std::exchange(opening_, std::nullopt);
-    if (failure && failure->ends_session()) return failure;
-    if (opening) failure = judge(*opening, failure);
-    if (!failure || failure->ends_session()) return failure;
-    return roll_back().value_or(*failure);
+    MaybeFailure failure = receive();
+    if (!failure) failure = shared_->failure;
+    return !failure || failure->ends_session() ? failure : undo(*failure);
   }
 
-  MaybeFailure judge(const Opening& opening, MaybeFailure failure) {
-    if (failure && failed_reply_ <= opening.fence && opening.fence > 0) {
+  // Fails if no reply may be used. Otherwise `shared_->failure` is that of a later statement.
+  MaybeFailure receive() {
+    MaybeFailure& failure = shared_->failure = connection_.finish(give_up_ms());
+    shared_->sqlstate = connection_.sqlstate();
+    shared_->failed_reply = connection_.failed_reply();
+    const std::vector<Opening> openings = std::exchange(shared_->openings, {});
+    if (failure && failure->ends_session()) return failure;
+    if (failure && shared_->sqlstate == "55P03" && session_.table_wait_ms > 0)
+      failure->extent = Failure::kRequest;
+    for (const Opening& opening : openings) {
+      MaybeFailure verdict = opening.map->judge(opening, failure);
+      if (!verdict) continue;
+      session_.failed_map = opening.map;
+      return verdict;
+    }
+    return {};
+  }
+
+  Failure undo(const Failure& failure) {
+    if (!failure.is_violation || !session_.has_savepoint) return roll_back().value_or(failure);
+    connection_.send_once("ROLLBACK TO cobnut");
+    shared_->has_our_formats = false;
+    const MaybeFailure worse = connection_.finish(give_up_ms());
+    return worse ? unavailable(worse->text) : failure;
+  }
+
+  MaybeFailure judge(const Opening& opening, const MaybeFailure& failure) {
+    if (failure && shared_->failed_reply <= opening.fence && opening.fence > 0) {
       return name_is_lost();
     }
-    if (failure && failed_reply_ <= opening.last) {
-      return sqlstate_.starts_with("40") ? *failure : as_store_wide(*failure);
+    if (failure && shared_->failed_reply <= opening.last) {
+      return shared_->sqlstate.starts_with("40") ? *failure : as_store_wide(*failure);
     }
-    const bool is_read_only = connection_.cell(opening.set_up) == "on";
+    const bool is_read_only = connection_.cell(shared_->set_up) == "on";
     if (auto moved = connection_.check_host(is_read_only)) return moved;
-    if (is_changing_ && is_read_only) return read_only();
-    if (is_outdated_) return failure;  // describe() asks
+    if (session_.is_changing && is_read_only) return read_only();
+    if (is_outdated_) return {};  // describe() asks
     const bool is_same =
         fingerprint_of(connection_.reply(opening.description)) == fingerprint_ &&
         (opening.last == opening.description || connection_.cell(opening.last) == generated_);
-    if (is_same) return failure;
-    sqlstate_.clear();
+    if (is_same) return {};
+    shared_->sqlstate.clear();
     return outdated();
+  }
+
+  // Only running ON CONFLICT shows a DEFERRABLE key, which may also be behind a view.
+  MaybeFailure explain(const Failure& failure, const SqlCall& call) {
+    session_.failed_map = this;
+    if (shared_->sqlstate == "55000" && failure.cause == Failure::kFailed && !call.sql->is_own &&
+        !std::exchange(refuses_upserts_, true))
+      return outdated();
+    return blame(failure, call);
   }
 
   // Q4. NULLs keep the values out of it. If a domain refuses them, only the values are left.
@@ -381,19 +428,19 @@ class Postgres final : public Database {
 
   // Planning finds a missing unique key or grant, and runs nothing. CALL has no plan.
   MaybeFailure plan(const SqlCall& call) {
-    begin(Access::kRead);
+    begin_read();
     const size_t parsed = connection_.send_description(call.sql->text);
     connection_.send_once("EXPLAIN (COSTS OFF) " + call.sql->text, call);
     connection_.send_commit();
     const MaybeFailure failure = finish();
-    const bool has_no_plan =
-        failure && !failure->ends_session() && sqlstate_ == "42601" && failed_reply_ > parsed;
+    const bool has_no_plan = failure && !failure->ends_session() && shared_->sqlstate == "42601" &&
+                             shared_->failed_reply > parsed;
     return has_no_plan ? MaybeFailure() : failure;
   }
 
   MaybeFailure check_signature(const Sql& sql) {
     if (!sql.is_own) return {};
-    begin(Access::kRead);
+    begin_read();
     const size_t parsed = connection_.send_description(sql.text);
     connection_.send_commit();
     if (auto failure = finish())
@@ -405,7 +452,7 @@ class Postgres final : public Database {
       return {};
     }
     std::vector<size_t> categories(sql.parameters.size());
-    begin(Access::kRead);
+    begin_read();
     for (size_t i = 0; i < categories.size(); i++) {
       categories[i] = connection_.send_once("SELECT typcategory FROM pg_type WHERE oid = $1",
                                             {to_text(PQparamtype(connection_.reply(parsed), i))});
@@ -428,7 +475,6 @@ class Postgres final : public Database {
     if (has(2)) column.type = Column::kOther;
     column.is_generated = has(3);
     column.sized_type_sql = connection_.text(reply, 0, 4);
-    column.lacks_default = has(5);
   }
 
   bool has_counted_row(size_t reply) const {
@@ -437,6 +483,7 @@ class Postgres final : public Database {
 
   void take_result(size_t reply, SqlCall& call) const {
     const PGresult* result = connection_.reply(reply);
+    call.has_run = true;
     call.has_changed = has_counted_row(reply);
     for (int row = 0; row < PQntuples(result); row++) {
       Cells& cells = call.rows.emplace_back(PQnfields(result));
@@ -445,9 +492,11 @@ class Postgres final : public Database {
   }
 
   const std::string all_columns_sql_;
-  PostgresConnection connection_;
+  const std::shared_ptr<SharedPostgres> shared_;
+  PostgresConnection& connection_;
   PostgresFence fence_;
   bool holds_name_ = false;
+  bool may_have_locks_ = false;  // take_name() has run, and nothing has released them
   bool refuses_upserts_ = false;
   size_t calls_of_plans_ = 0;
 
@@ -457,20 +506,13 @@ class Postgres final : public Database {
   std::optional<std::string> generated_;
   bool may_await_standbys_ = false;
   bool counts_no_rows_ = false;  // the user's `save` has changed rows without counting them
-
-  // The current transaction.
-  bool is_changing_ = false;
-  bool has_our_formats_ = false;
-  std::string time_at_begin_ms_;
-  std::optional<Opening> opening_;  // until its replies are judged
-  std::string sqlstate_;            // these two outlast the rollback after a failure
-  size_t failed_reply_ = 0;
 };
 
 }  // namespace
 
 std::unique_ptr<Driver> make_postgres_driver(const Settings& settings) {
-  return make_sql_driver(settings, std::make_unique<Postgres>(settings));
+  return make_sql_driver(
+      settings, std::make_unique<Postgres>(settings, std::make_shared<SharedPostgres>(settings)));
 }
 
 }  // namespace cobnut::store_drivers

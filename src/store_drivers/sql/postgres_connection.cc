@@ -342,9 +342,10 @@ Failure PostgresConnection::note_error(const PGresult* reply) {
   sqlstate_ = sqlstate ? sqlstate : "";
   const char* severity = PQresultErrorField(reply, PG_DIAG_SEVERITY_NONLOCALIZED);
   const bool ends_session = !severity || Bytes(severity) != "ERROR";  // a pooler's error has none
-  return {ends_session ? Failure::kUnavailable : cause_of_sqlstate(sqlstate_),
-          sqlstate && message ? message + (" (SQLSTATE " + sqlstate_ + ")")
-                              : PQresultErrorMessage(reply)};
+  return {.cause = ends_session ? Failure::kUnavailable : cause_of_sqlstate(sqlstate_),
+          .text = sqlstate && message ? message + (" (SQLSTATE " + sqlstate_ + ")")
+                                      : PQresultErrorMessage(reply),
+          .is_violation = !ends_session && sqlstate_.starts_with("23")};
 }
 
 MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {

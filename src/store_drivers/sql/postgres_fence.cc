@@ -53,7 +53,7 @@ MaybeFailure PostgresFence::take(const FenceRequest& request, Claim& claim, int6
   connection_.keep_session(parse_int(failed_pids_.back()).value_or(0));
 
   lock_halves_ = halves_of_lock(request.name);
-  const auto owner = halves_of_lock(request.name + '\0' + request.owner);
+  const auto& owner = owner_halves_ = halves_of_lock(request.name + '\0' + request.owner);
   if (!request.owner.empty()) connection_.send_once(share, owner);
   if (request.is_forced) connection_.send_once(share, lock_halves_);
   MaybeFailure failure = request.joins       ? join(owner, deadline_ms)
@@ -119,6 +119,21 @@ MaybeFailure PostgresFence::take_if_free(const PostgresConnection::Texts& owner,
     if (connection_.cell(has_lock) == "t") return {};
   }
   return held_by_another();
+}
+
+// A take() may have failed at any point, so this asks which locks there are.
+void PostgresFence::send_release() {
+  const std::string unlock =
+      "SELECT CASE WHEN objsubid = 2"
+      " THEN pg_advisory_unlock_shared(classid::integer, objid::integer)"
+      " WHEN mode = 'ShareLock' THEN pg_advisory_unlock_shared" +
+      whole_lock() + " ELSE pg_advisory_unlock" + whole_lock() +
+      " END FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()"
+      " AND (classid::bigint, objid::bigint) IN (($1, $2), ($3, $4))";
+  for (int share = 0; share < 2; share++) {
+    connection_.send_once(unlock,
+                          {lock_halves_[0], lock_halves_[1], owner_halves_[0], owner_halves_[1]});
+  }
 }
 
 // The session has taken the lock twice. So it can give it up once, which succeeds only for the

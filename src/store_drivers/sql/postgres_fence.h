@@ -21,8 +21,10 @@ class PostgresFence {
   PostgresFence(const Settings& settings, PostgresConnection& connection)
       : settings_(settings), connection_(connection) {}
 
-  // REQUIRES: a transaction is open. It stays open. After a failure the caller ends the session.
+  // REQUIRES: a transaction is open. It stays open. After a failure the caller releases.
   MaybeFailure take(const FenceRequest& request, Claim& claim, int64_t deadline_ms);
+  // Gives up the locks of the last take(). REQUIRES: a transaction is open.
+  void send_release();
   // Sends a statement that fails unless the session holds the name (Q1).
   size_t send_check();
   bool has_successor() const;
@@ -35,7 +37,7 @@ class PostgresFence {
 
   const Settings& settings_;
   PostgresConnection& connection_;
-  PostgresConnection::Texts lock_halves_;
+  PostgresConnection::Texts lock_halves_, owner_halves_;
   std::string own_pid_;                  // our last session that has held a name
   std::deque<std::string> failed_pids_;  // our latest sessions that have failed to get one
 };

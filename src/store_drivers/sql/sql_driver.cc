@@ -4,70 +4,53 @@
 #include <map>
 
 #include "base/numbers.h"
-#include "store_drivers/serving.h"
 #include "store_drivers/sql/catalog_queries.h"
 #include "store_drivers/sql/database.h"
 #include "store_drivers/sql/dialect.h"
+#include "store_drivers/sql/row_checks.h"
 #include "store_drivers/sql/session_pool.h"
-#include "store_drivers/sql/write_batch.h"
+#include "store_drivers/sql/sql_transaction.h"
 
 namespace cobnut::store_drivers {
 namespace {
 
-constexpr int kSchemaChangesMax = 20;  // during one request
-
-// As Unix milliseconds, all of these would be times before 1974.
-constexpr int64_t kSecondsMin = 1'000'000'000, kSecondsMax = 100'000'000'000;
-constexpr int64_t kJulianDaysMin = 2'440'000, kJulianDaysMax = 5'400'000;
-
-// By DriverKind. A table gives at least one row, and the first column of each index over all rows.
-constexpr const char* kLeadingColumnsSql[] = {
-    "SELECT attname FROM pg_class c"
-    " LEFT JOIN pg_index ON indrelid = c.oid AND indisvalid AND indpred IS NULL"
-    " LEFT JOIN pg_attribute ON attrelid = c.oid AND attnum = indkey[0]"
-    " WHERE c.oid = $1::regclass AND relkind IN ('r', 'p', 'm')",
-
-    "SELECT NULL FROM sqlite_master WHERE type = 'table' AND name = $1 COLLATE NOCASE"
-    " UNION ALL SELECT name FROM pragma_table_xinfo($1) WHERE pk = 1"
-    " UNION ALL SELECT k.name FROM pragma_index_list($1) i, pragma_index_info(i.name) k"
-    " WHERE k.seqno = 0 AND NOT i.partial",
-
-    "SELECT column_name FROM information_schema.statistics"
-    " WHERE table_name = $1 AND table_schema = coalesce($2, database()) AND seq_in_index = 1"
-    " UNION ALL SELECT NULL FROM information_schema.tables"
-    " WHERE table_name = $1 AND table_schema = coalesce($2, database()) AND table_type <> 'VIEW'"};
-
-// Warns if no index serves the loads of the map.
-// It is silent about a view, and if its query fails. REQUIRES: the setting `table`.
-void warn_of_unindexed_key(const Settings& settings, const KeyColumns& key, Database& database) {
-  const std::vector<std::string>& names = settings.table;
-  const std::string name =
-      settings.kind == DriverKind::kPostgres ? table_name(settings) : names.back();
-  Parameters parameters = {&name};
-  if (settings.kind == DriverKind::kMysql)
-    parameters.push_back(names.size() > 1 ? &names.front() : nullptr);
-  const Sql sql{"check", kLeadingColumnsSql[static_cast<size_t>(settings.kind)],
-                std::vector(parameters.size(), Column::kText)};
-  SqlCall call{&sql, parameters};
-  const auto serves = [&](const Cells& row) { return key.has(row[0].value_or("")); };
-  if (database.read(call) || call.rows.empty() || std::ranges::any_of(call.rows, serves)) return;
-  warn_operator("no index of the table begins with the key " + key.name() +
-                ", so each load may read the whole table");
-}
+constexpr size_t kSchemaChangesMax = 20;  // during one request
+constexpr int kTableWaitMs = 100;         // a longer wait would stall the writes of other maps
 
 bool may_lie_in_row(const Failure& failure) {
   return failure.cause == Failure::kRefused || failure.cause == Failure::kFailed;
 }
 
+class SqlDriver;
+
+// The maps of one client.
+struct SessionMaps {
+  std::vector<SqlDriver*> all;
+  bool wants_name = false;  // one of them has asked for a name
+};
+
 class SqlDriver final : public Driver {
  public:
-  SqlDriver(const Settings& settings, std::unique_ptr<Database> database)
-      : settings_(settings), database_(std::move(database)) {}
+  SqlDriver(const Settings& settings, std::unique_ptr<Database> database,
+            std::shared_ptr<SessionMaps> maps)
+      : settings_(settings), database_(std::move(database)), maps_(std::move(maps)) {
+    maps_->all.push_back(this);
+  }
+  ~SqlDriver() override { std::erase(maps_->all, this); }
+
+  std::unique_ptr<Driver> share_session(const Settings& settings) override {
+    return std::make_unique<SqlDriver>(settings, database_->share_session(settings), maps_);
+  }
+
+  void leave() override {
+    end_hold();
+    std::erase(maps_->all, this);
+  }
 
   MaybeFailure ping() override {
     return in_session(Access::kRead, [&] {
       MaybeFailure failure = load_nothing();
-      if (!failure && settings_.is_check) failure = check_rows();
+      if (!failure && settings_.is_check) failure = check_rows(settings_, table_, *database_);
       return failure;
     });
   }
@@ -83,15 +66,23 @@ class SqlDriver final : public Driver {
     });
   }
 
-  MaybeFailure write(std::span<Write> writes) override {
-    const auto run = [&] { return WriteBatch(settings_, table_, *database_).run(writes); };
-    return in_session(Access::kWrite, [&] {
-      // The second run finds a row that another session has inserted, and updates it.
-      MaybeFailure failure = run();
-      return failure && failure->cause == Failure::kRefused && database_->has_met_duplicate()
-                 ? run()
-                 : failure;
-    });
+  MaybeFailure write(Transaction& transaction) override {
+    if (std::ranges::count(transaction.writes, Write::kDelete, &Write::action) == 0)
+      transaction.kept_keys.clear();
+    transaction.is_unstored = true;
+    Members members;
+    std::map<Driver*, SqlMap> tables;
+    for (SqlDriver* map : maps_->all) {
+      const bool writes =
+          map == this || std::ranges::count(transaction.writes, map, &Write::map) > 0;
+      if (!writes && !transaction.kept_keys.contains(map)) continue;
+      if (map != this) members.push_back({map, writes});
+      tables.emplace(map, SqlMap{map->settings_, map->table_, *map->database_});
+    }
+    MaybeFailure failure = in_session(
+        Access::kWrite, [&] { return run_transaction(tables, transaction); }, members);
+    transaction.failed_map = &failed_map();
+    return failure;
   }
 
   MaybeFailure fields(std::vector<std::string>& names) override {
@@ -106,9 +97,10 @@ class SqlDriver final : public Driver {
       catalog = kept_catalog_.value_or(TableCatalog());
       if (kept_catalog_) return load_nothing();
       catalog.key_parts = table_.key.names_of_pieces();
-      MaybeFailure failure = query_catalog(settings_, *database_, catalog);
+      MaybeFailure failure = query_catalog(settings_, table_, *database_, catalog);
       if (!failure && settings_.kind == DriverKind::kSqlite) kept_catalog_ = catalog;
-      if (!failure || failure->cause == Failure::kUnavailable || database_->is_outdated())
+      if (!failure || failure->cause == Failure::kUnavailable ||
+          failure->extent == Failure::kRequest || database_->is_outdated())
         return failure;
       database_->start_clock();
       return load_nothing();
@@ -124,8 +116,10 @@ class SqlDriver final : public Driver {
   MaybeFailure claim(Bytes name, Bytes owner, Claim& claim) override {
     if (!can_fence()) return Driver::claim(name, owner, claim);
     claim = Claim::kKept;
-    if (fence_ == Fence::kHeld && held_ && held_->name == name && held_->owner == owner && !ping())
-      return {};
+    if (holds(name) && held_->owner == owner) {
+      MaybeFailure failure = ping();
+      if (!failure || failure->extent == Failure::kRequest) return failure;
+    }
     return take_name({std::string(name), std::string(owner), false}, claim);
   }
 
@@ -170,45 +164,93 @@ class SqlDriver final : public Driver {
   enum class Access : uint8_t { kRead, kWrite };
   enum class Fence : uint8_t { kNone, kHeld, kEnded, kLost };
 
+  // Another map of a transaction. If it has only kept keys, it needs no name.
+  struct Member {
+    SqlDriver* map;
+    bool writes;
+  };
+  using Members = std::vector<Member>;
+
   // ---- The session
 
   // A name belongs to a session, so a client that has asked for one shares none.
   template <typename Work>
-  MaybeFailure in_session(Access access, Work work) {
-    database_->start_clock();
-    SessionPool* pool = fence_ == Fence::kNone ? SessionPool::of(settings_) : nullptr;
+  MaybeFailure in_session(Access access, Work work, const Members& members = {}) {
+    begin_request(access);
+    SessionPool* pool = maps_->wants_name ? nullptr : SessionPool::of(settings_);
     if (auto busy = pool ? pool->lend(settings_, *database_) : MaybeFailure()) return busy;
-    MaybeFailure failure = in_own_session(access, work);
+    MaybeFailure failure = in_own_session(access, work, members);
     if (pool) pool->take_back(settings_, *database_);
     return failure;
   }
 
+  void begin_request(Access access) {
+    database_->start_clock();
+    SharedSession& session = database_->session();
+    session.failed_map = database_.get();
+    session.table_wait_ms = !maps_->wants_name || settings_.map_name.empty() ? 0
+                            : access == Access::kRead                        ? kTableWaitMs
+                            : maps_->all.size() > 1 ? settings_.timeouts.lock_ms
+                                                    : 0;
+  }
+
   template <typename Work>
-  MaybeFailure in_own_session(Access access, Work work) {
+  MaybeFailure in_own_session(Access access, Work work, const Members& members) {
     const bool was_open = database_->is_open() && !is_on_wrong_host();
-    if (!was_open && fence_ != Fence::kNone) return end_session(std::nullopt);
+    if (!was_open) close_session();
+    if (has_ended()) return report_end(std::nullopt);
+    for (const auto& [map, writes] : members) {
+      if (!writes || !map->has_ended()) continue;
+      database_->session().failed_map = map->database_.get();
+      return map->report_end(std::nullopt);
+    }
     MaybeFailure failure = was_open ? MaybeFailure() : connect();
-    if (!failure) failure = with_current_columns(work);
+    if (!failure) failure = with_current_columns(work, members);
     // A firewall that has forgotten an idle connection resets it at its next use. Q5 ends one too.
     if (failure && was_open && access == Access::kRead && fence_ == Fence::kNone &&
         !database_->is_open() && database_->time_left_ms() > 0) {
       failure = connect();
       if (!failure) failure = with_current_columns(work);
     }
-    return failure && failure->ends_session() ? end_session(failure) : failure;
+    return failure && failure->ends_session() ? failed_map().end_after(*failure) : failure;
+  }
+
+  SqlDriver& failed_map() {
+    const auto found = std::ranges::find_if(maps_->all, [&](const SqlDriver* map) {
+      return map->database_.get() == database_->session().failed_map;
+    });
+    return found == maps_->all.end() ? *this : **found;
   }
 
   bool is_on_wrong_host() const {
     const Endpoint* endpoint = database_->endpoint();
     return endpoint && (!hosts_.suits(settings_, *endpoint) ||
-                        (fence_ == Fence::kNone && hosts_.is_left_by_writer(*endpoint)));
+                        (!maps_->wants_name && hosts_.is_left_by_writer(*endpoint)));
   }
 
-  // `failure` is nullopt if the session had ended before the request.
-  Failure end_session(const MaybeFailure& failure) {
-    database_->close();
-    if (failure) last_failure_ = failure->text;
-    if (fence_ == Fence::kHeld) fence_ = Fence::kEnded;
+  bool has_ended() const { return fence_ == Fence::kEnded || fence_ == Fence::kLost; }
+  bool holds(Bytes name) const { return fence_ == Fence::kHeld && held_ && held_->name == name; }
+  bool has_other_holder() const {
+    return std::ranges::any_of(maps_->all, [this](const SqlDriver* map) {
+      return map != this && map->fence_ == Fence::kHeld;
+    });
+  }
+
+  // Other maps keep the session only if the transaction is sure to be rolled back.
+  Failure end_after(const Failure& failure) {
+    last_failure_ = failure.text;
+    const bool is_of_map =
+        failure.extent == Failure::kMap ||
+        (failure.extent == Failure::kUsual && failure.cause == Failure::kMisconfigured);
+    for (SqlDriver* map : maps_->all) {
+      if (!is_of_map && map->fence_ == Fence::kHeld) map->last_failure_ = failure.text;
+    }
+    is_of_map ? end_hold() : close_session();
+    return report_end(failure);
+  }
+
+  // `failure` is nullopt if the hold had ended before the request.
+  Failure report_end(const MaybeFailure& failure) {
     if (fence_ == Fence::kEnded && held_ && database_->time_left_ms() > 0 &&
         database_->has_successor()) {
       fence_ = Fence::kLost;
@@ -219,9 +261,28 @@ class SqlDriver final : public Driver {
                                         " itself, and another client must send FENCE again"));
   }
 
+  // Closes the session, unless it holds the name of another map.
+  void end_hold() {
+    if (!has_other_holder() || !database_->is_open()) return close_session();
+    database_->start_clock();
+    if (database_->release_name()) return close_session();
+    forget_hold();
+  }
+
+  void close_session() {
+    for (SqlDriver* map : maps_->all) {
+      map->database_->close();
+      map->forget_hold();
+    }
+  }
+
+  void forget_hold() {
+    is_checked_ = is_inspected_ = false;
+    if (fence_ == Fence::kHeld) fence_ = Fence::kEnded;
+  }
+
   MaybeFailure connect() {
-    database_->close();
-    is_checked_ = false;
+    close_session();
     const MaybeFailure failure = database_->open();
     database_->start_clock();
     return failure ? as_store_wide(*failure) : failure;
@@ -233,12 +294,16 @@ class SqlDriver final : public Driver {
 
   // The table is inspected first, so that a client with wrong settings ends no other session.
   MaybeFailure take_name(const FenceRequest& request, Claim& claim) {
+    maps_->wants_name = true;
+    end_hold();
     if (held_ && held_->name != request.name) {
       held_.reset();
       fence_ = Fence::kEnded;
     }
-    MaybeFailure failure = connect();
+    begin_request(Access::kRead);
+    MaybeFailure failure = database_->is_open() && !is_on_wrong_host() ? MaybeFailure() : connect();
     if (!failure) failure = with_current_columns([] { return MaybeFailure(); });
+    if (!failure) failure = take_from_other_map(request);
     if (!failure) failure = database_->take_name(request, claim);
     if (!failure) {
       if (const Endpoint* endpoint = database_->endpoint()) hosts_.note_writer(*endpoint);
@@ -247,20 +312,55 @@ class SqlDriver final : public Driver {
       last_failure_ = "the connection to the database has broken";
       return {};
     }
-    database_->close();
+    end_hold();
     last_failure_ = failure->text;
     if (fence_ != Fence::kLost) fence_ = Fence::kEnded;
     if (failure->cause == Failure::kFenced) fence_ = Fence::kLost;
     return as_store_wide(*failure);
   }
 
+  // A database lets one session take a lock twice.
+  MaybeFailure take_from_other_map(const FenceRequest& request) {
+    for (SqlDriver* map : maps_->all) {
+      if (!map->holds(request.name)) continue;
+      if (request.joins) return nobody_to_join();
+      if (!request.is_forced && map->held_->owner != request.owner) return held_by_another();
+      map->fence_ = Fence::kLost;
+      if (auto failure = map->database_->release_name()) return failure;
+    }
+    return {};
+  }
+
   // ---- The columns
+
+  template <typename Work>
+  MaybeFailure with_current_columns(Work work, const Members& members) {
+    const auto is_outdated = [](const Member& each) { return each.map->database_->is_outdated(); };
+    for (size_t changes = 0;; changes++) {
+      for (const auto& [map, writes] : members) {
+        MaybeFailure failure = map->with_current_columns([] { return MaybeFailure(); });
+        if (!failure) continue;
+        database_->session().failed_map = map->database_.get();
+        return failure;
+      }
+      MaybeFailure failure = with_current_columns(work);
+      if (!failure || failure->ends_session() || std::ranges::none_of(members, is_outdated) ||
+          changes == kSchemaChangesMax + members.size() || database_->time_left_ms() <= 0)
+        return failure;
+    }
+  }
 
   template <typename Work>
   MaybeFailure with_current_columns(Work work) {
     MaybeFailure failure;
-    for (int changes = 0; changes <= kSchemaChangesMax; changes++) {
-      failure = database_->is_outdated() ? inspect() : MaybeFailure();
+    for (size_t changes = 0; changes <= kSchemaChangesMax; changes++) {
+      failure.reset();
+      if (database_->is_outdated() || !is_inspected_) {
+        std::vector<Column> columns;
+        if (auto undescribed = describe(columns)) return undescribed;
+        failure = inspect(columns);
+        is_inspected_ = !failure;
+      }
       if (!failure) failure = work();
       if (!failure || !database_->is_outdated() || !database_->is_open()) break;
       if (database_->time_left_ms() <= 0) break;
@@ -268,13 +368,16 @@ class SqlDriver final : public Driver {
     return failure;
   }
 
-  MaybeFailure inspect() {
+  MaybeFailure describe(std::vector<Column>& columns) {
     kept_catalog_.reset();
-    std::vector<Column> columns;
-    if (auto failure = database_->describe(columns)) {
-      database_->close();
-      return as_store_wide(*failure);
-    }
+    database_->session().failed_map = database_.get();
+    MaybeFailure failure = database_->describe(columns);
+    if (!failure) return {};
+    if (!maps_->wants_name) close_session();  // so that a read tries a new one
+    return as_store_wide(*failure);
+  }
+
+  MaybeFailure inspect(std::vector<Column>& columns) {
     MaybeFailure failure = adopt(columns);
     // SQL of the user's own lists its columns. It goes on without those that were added since.
     const auto is_new = [&](const Column& column) {
@@ -297,7 +400,8 @@ class SqlDriver final : public Driver {
       const Sql& sql = table_.statements[each];
       if (sql.text.empty() || (is_checked_ && !sql.is_own)) continue;
       if (auto failure = database_->check(sql)) {
-        return Failure{failure->cause, sql.purpose + (": " + failure->text)};
+        failure->text = sql.purpose + (": " + failure->text);
+        return failure;
       }
     }
     if (auto failure = is_checked_ ? MaybeFailure() : check_unique_key()) return failure;
@@ -313,49 +417,9 @@ class SqlDriver final : public Driver {
       return {};
     std::vector<Cells> indexes;
     if (auto failure = database_->list_unique_indexes(indexes)) return failure;
-    if (is_key_unique_by(indexes)) return {};
+    if (is_unique_by(table_.key, indexes)) return {};
     return misconfigured("save: no unique key: a map that writes needs one on the " +
                          table_.key.name() + ", and a view needs a save of your own");
-  }
-
-  bool is_key_unique_by(std::span<const Cells> indexes) const {
-    std::map<std::optional<std::string>, bool> has_other_column;
-    for (const Cells& row : indexes)
-      has_other_column[row[0]] |= !table_.key.has(row[1].value_or(""));
-    return std::ranges::any_of(has_other_column, [](const auto& index) { return !index.second; });
-  }
-
-  // With these mistakes a store runs, but gives wrong answers. A query that fails proves nothing.
-  MaybeFailure check_rows() {
-    const KeyColumns& key = table_.key;
-    if (!key.fits_keys_after(settings_.key_prefix)) {
-      return misconfigured("the key " + key.name() + " takes " + key.fitting_keys() +
-                           ", but all keys begin with " + in_quotes(settings_.key_prefix) +
-                           "; set strip-prefix");
-    }
-    if (!settings_.load_sql.empty()) return {};
-    const auto rows_of = [&](const Sql& sql) {
-      SqlCall call{&sql};
-      return database_->read(call) ? std::vector<Cells>() : std::move(call.rows);
-    };
-    for (const Cells& row : rows_of(some_expiries_sql(settings_, table_))) {
-      const int64_t time = expiry_of(row[0]).value_or(0);
-      const bool is_seconds = time >= kSecondsMin && time < kSecondsMax;
-      if (!is_seconds && (time < kJulianDaysMin || time >= kJulianDaysMax)) continue;
-      return misconfigured("the expiry column " + in_quotes(settings_.columns.expiry) + " has " +
-                           to_text(time) + ", which looks like " +
-                           (is_seconds ? "Unix seconds" : "Julian days") +
-                           " and not like Unix milliseconds; convert it in load and save of your"
-                           " own, or leave it out of columns");
-    }
-    std::vector<Cells> indexes;
-    if (database_->list_unique_indexes(indexes) || is_key_unique_by(indexes)) return {};
-    warn_of_unindexed_key(settings_, key, *database_);
-    std::vector<Cells> repeated = rows_of(repeated_key_sql(settings_, table_));
-    key.join(repeated);
-    if (repeated.empty()) return {};
-    return misconfigured("the key " + key.name() + " is not unique: several rows have " +
-                         (repeated[0][0] ? in_quotes(*repeated[0][0]) : "the same values"));
   }
 
   // ---- Loads
@@ -404,10 +468,12 @@ class SqlDriver final : public Driver {
 
   const Settings& settings_;
   const std::unique_ptr<Database> database_;
+  const std::shared_ptr<SessionMaps> maps_;
   Hosts& hosts_ = Hosts::of(settings_);
   SqlTable table_;
   std::vector<Column> adopted_;  // the last columns with which all statements were right
   bool is_checked_ = false;
+  bool is_inspected_ = false;  // `table_` has the columns that the database has last described
   // The cached catalog. It is kept only for SQLite, where Q2 notices any change of a table.
   std::optional<TableCatalog> kept_catalog_;
 
@@ -420,7 +486,8 @@ class SqlDriver final : public Driver {
 
 std::unique_ptr<Driver> make_sql_driver(const Settings& settings,
                                         std::unique_ptr<Database> database) {
-  return std::make_unique<SqlDriver>(settings, std::move(database));
+  return std::make_unique<SqlDriver>(settings, std::move(database),
+                                     std::make_shared<SessionMaps>());
 }
 
 }  // namespace cobnut::store_drivers

@@ -105,9 +105,28 @@ std::optional<std::string> cell_of_statement(sqlite3_stmt* statement, int column
   return is_rounded ? format_double(real) : text;
 }
 
+struct Prepared {
+  struct Finalize {
+    void operator()(sqlite3_stmt* statement) const { sqlite3_finalize(statement); }
+  };
+  std::unique_ptr<sqlite3_stmt, Finalize> statement;
+  std::vector<size_t> numbers;  // the n of each parameter $n, in SQLite's order
+};
+
+struct SharedSqlite : SharedSession {
+  std::unique_ptr<sqlite3, decltype(&sqlite3_close_v2)> database{nullptr, sqlite3_close_v2};
+  std::unordered_map<std::string, Prepared> prepared;  // by SQL
+  bool has_noted_wal = false;
+};
+
 class Sqlite final : public Database {
  public:
-  using Database::Database;
+  Sqlite(const Settings& settings, const std::shared_ptr<SharedSqlite>& shared)
+      : Database(settings, *shared), shared_(shared) {}
+
+  std::unique_ptr<Database> share_session(const Settings& settings) override {
+    return std::make_unique<Sqlite>(settings, shared_);
+  }
 
   MaybeFailure open() override {
     const std::string path = sqlite_path(settings_);
@@ -117,13 +136,13 @@ class Sqlite final : public Database {
     sqlite3* opened = nullptr;
     const int flags = settings_.is_read_only ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE;
     const int code = sqlite3_open_v2(path.c_str(), &opened, flags, nullptr);
-    database_.reset(opened);
+    shared_->database.reset(opened);
     if (code != SQLITE_OK) return last_failure();
     if (auto failure = set_aside_old_wal(opened)) return failure;
     if (settings_.is_check && !settings_.is_read_only && sqlite3_db_readonly(opened, "main")) {
       return misconfigured("the SQLite file " + settings_.address + " is not writable");
     }
-    sqlite3_progress_handler(opened, kStepsBetweenClockReads, is_overdue, &deadline_ms_);
+    sqlite3_progress_handler(opened, kStepsBetweenClockReads, is_overdue, &session_.deadline_ms);
     // Otherwise the quoted name of a column that has been dropped would be read as a string.
     sqlite3_db_config(opened, SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
     start_clock();
@@ -131,19 +150,19 @@ class Sqlite final : public Database {
     return execute("PRAGMA foreign_keys = ON; PRAGMA synchronous = EXTRA");
   }
 
-  bool is_open() override { return database_ && !is_replaced(database_.get(), settings_); }
+  bool is_open() override { return shared_->database && !is_replaced(handle(), settings_); }
 
   void close() override {
-    prepared_.clear();
-    database_.reset();
-    has_noted_wal_ = false;
+    shared_->prepared.clear();
+    shared_->database.reset();
+    shared_->has_noted_wal = session_.has_savepoint = false;
     fence_.release();
     is_outdated_ = true;
   }
 
   MaybeFailure describe(std::vector<Column>& columns) override {
     is_outdated_ = true;
-    prepared_.clear();
+    shared_->prepared.clear();
     MaybeFailure failure = begin("BEGIN");
     // Only a statement that reads a table makes SQLite read a changed schema.
     if (!failure) failure = execute("SELECT 1 FROM sqlite_master LIMIT 1");
@@ -186,51 +205,71 @@ class Sqlite final : public Database {
     return failure ? abort(*failure) : commit();
   }
 
+  MaybeFailure enter() override {
+    session_.failed_map = this;
+    const MaybeFailure failure = begin(is_in_transaction() ? "" : "BEGIN IMMEDIATE");
+    return failure ? abort(*failure) : failure;
+  }
+
   MaybeFailure change(std::span<SqlCall> calls) override {
-    MaybeFailure failure = is_in_transaction() ? MaybeFailure() : begin("BEGIN IMMEDIATE");
+    session_.failed_map = this;
+    MaybeFailure failure;
     for (size_t i = 0; !failure && i < calls.size(); i++) {
       failure = time_left_ms() > 0 ? run(calls[i]) : out_of_time();
     }
     return failure ? abort(*failure) : failure;
   }
 
+  MaybeFailure set_savepoint() override {
+    const bool has_one = std::exchange(session_.has_savepoint, true);
+    const MaybeFailure failure =
+        execute(has_one ? "RELEASE cobnut; SAVEPOINT cobnut" : "SAVEPOINT cobnut");
+    return failure ? abort(*failure) : failure;
+  }
+
   MaybeFailure commit() override {
+    session_.has_savepoint = false;
     const MaybeFailure failure = execute("COMMIT");
     return failure ? abort(*failure) : failure;
   }
 
   MaybeFailure roll_back() override {
+    session_.has_savepoint = false;
     const MaybeFailure failure = is_in_transaction() ? execute("ROLLBACK") : MaybeFailure();
     return failure ? as_store_wide(*failure) : failure;
   }
 
   MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
     MaybeFailure failure = execute("BEGIN IMMEDIATE");
-    if (!failure)
-      failure = fence_.take(sqlite3_db_filename(database_.get(), "main"), request, claim);
+    if (!failure) failure = fence_.take(sqlite3_db_filename(handle(), "main"), request, claim);
     return failure ? failure : roll_back();
+  }
+
+  MaybeFailure release_name() override {
+    MaybeFailure failure = roll_back();
+    fence_.release();
+    return failure;
   }
 
   bool has_successor() override { return fence_.has_successor(); }
 
  private:
-  struct Finalize {
-    void operator()(sqlite3_stmt* statement) const { sqlite3_finalize(statement); }
-  };
-  struct Prepared {
-    std::unique_ptr<sqlite3_stmt, Finalize> statement;
-    std::vector<size_t> numbers;  // the n of each parameter $n, in SQLite's order
-  };
+  sqlite3* handle() const { return shared_->database.get(); }
+  bool is_in_transaction() const { return !sqlite3_get_autocommit(handle()); }
 
-  bool is_in_transaction() const { return !sqlite3_get_autocommit(database_.get()); }
-  MaybeFailure abort(const Failure& failure) { return roll_back().value_or(failure); }
+  // A conflict clause or a trigger may have ended the transaction, and its savepoint.
+  MaybeFailure abort(const Failure& failure) {
+    if (failure.is_violation && session_.has_savepoint && !execute("ROLLBACK TO cobnut"))
+      return failure;
+    return roll_back().value_or(failure);
+  }
 
   MaybeFailure begin(const char* sql) {
     static const Sql version_sql{.text = "PRAGMA schema_version"};
     SqlCall version{&version_sql};
     MaybeFailure failure = execute(sql);
     if (!failure) failure = run(version);
-    has_noted_wal_ = has_noted_wal_ || note_wal(database_.get());
+    shared_->has_noted_wal = shared_->has_noted_wal || note_wal(handle());
     if (!failure) failure = fence_.check();
     if (failure) return as_store_wide(*failure);
     if (is_outdated_) version_ = version.rows;  // describe() asks
@@ -245,7 +284,6 @@ class Sqlite final : public Database {
       const auto column = std::ranges::find(columns, row[0], &Column::name);
       if (column == columns.end()) continue;
       column->default_sql = default_expression(row[1].value_or("NULL"));
-      column->lacks_default = !row[1];
       column->is_generated = row[2] == "1";
       column->key_rank = parse_uint(row[3].value_or("")).value_or(0);
     }
@@ -256,7 +294,7 @@ class Sqlite final : public Database {
   MaybeFailure compile(const std::string& sql, Prepared& prepared) {
     sqlite3_stmt* statement = nullptr;
     const char* rest = nullptr;
-    const int code = sqlite3_prepare_v2(database_.get(), sql.c_str(), -1, &statement, &rest);
+    const int code = sqlite3_prepare_v2(handle(), sql.c_str(), -1, &statement, &rest);
     prepared.statement.reset(statement);
     if (code != SQLITE_OK) {
       Failure failure = as_store_wide(last_failure());
@@ -277,23 +315,23 @@ class Sqlite final : public Database {
   }
 
   MaybeFailure run(SqlCall& call) {
-    auto entry = prepared_.find(call.sql->text);
-    if (entry == prepared_.end()) {
+    auto entry = shared_->prepared.find(call.sql->text);
+    if (entry == shared_->prepared.end()) {
       Prepared prepared;
       if (auto failure = compile(call.sql->text, prepared)) return failure;
-      if (prepared_.size() == kPreparedStatementsMax) prepared_.clear();
-      entry = prepared_.emplace(call.sql->text, std::move(prepared)).first;
+      if (shared_->prepared.size() == kPreparedStatementsMax) shared_->prepared.clear();
+      entry = shared_->prepared.emplace(call.sql->text, std::move(prepared)).first;
     }
     // The user's statement may be on a view. Only the total includes what its triggers change.
-    const int changes = sqlite3_total_changes(database_.get());
+    const int changes = sqlite3_total_changes(handle());
     MaybeFailure failure;
     if (!call.sql->takes_keys) failure = step(entry->second, call.parameters, call);
     const size_t width = call.sql->parameters.size();
     for (size_t i = 0; call.sql->takes_keys && !failure && i < call.keys(); i++) {
       failure = step(entry->second, {&call.parameters[i * width], width}, call);
     }
-    call.has_changed = call.sql->is_own ? sqlite3_total_changes(database_.get()) != changes
-                                        : sqlite3_changes(database_.get()) > 0;
+    call.has_changed = call.sql->is_own ? sqlite3_total_changes(handle()) != changes
+                                        : sqlite3_changes(handle()) > 0;
     return failure;
   }
 
@@ -317,16 +355,16 @@ class Sqlite final : public Database {
   }
 
   MaybeFailure execute(const char* sql) {
-    sqlite3_busy_timeout(database_.get(), std::max<int64_t>(time_left_ms(), 1));
-    if (sqlite3_exec(database_.get(), sql, nullptr, nullptr, nullptr) == SQLITE_OK) return {};
+    sqlite3_busy_timeout(handle(), std::max<int64_t>(time_left_ms(), 1));
+    if (sqlite3_exec(handle(), sql, nullptr, nullptr, nullptr) == SQLITE_OK) return {};
     return last_failure();
   }
 
   Failure last_failure() const {
-    const std::string text = sqlite3_errmsg(database_.get());
-    switch (sqlite3_errcode(database_.get())) {
+    const std::string text = sqlite3_errmsg(handle());
+    switch (sqlite3_errcode(handle())) {
       case SQLITE_CONSTRAINT:
-        return refused(text);
+        return {.cause = Failure::kRefused, .text = text, .is_violation = true};
       case SQLITE_INTERRUPT:
         return out_of_time();
       case SQLITE_FULL:
@@ -351,17 +389,16 @@ class Sqlite final : public Database {
     return monotonic_clock_ms() > *static_cast<int64_t*>(deadline_ms);
   }
 
-  std::unique_ptr<sqlite3, decltype(&sqlite3_close_v2)> database_{nullptr, sqlite3_close_v2};
-  std::unordered_map<std::string, Prepared> prepared_;  // by SQL
+  const std::shared_ptr<SharedSqlite> shared_;
   std::vector<Cells> version_;  // the schema version at the time of describe()
   SqliteFence fence_;
-  bool has_noted_wal_ = false;
 };
 
 }  // namespace
 
 std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings) {
-  return make_sql_driver(settings, std::make_unique<Sqlite>(settings));
+  return make_sql_driver(settings,
+                         std::make_unique<Sqlite>(settings, std::make_shared<SharedSqlite>()));
 }
 
 }  // namespace cobnut::store_drivers

@@ -72,7 +72,9 @@ void SqliteFence::release() {
 }
 
 MaybeFailure SqliteFence::check() const {
-  return file_ < 0 || read_token() == token_ ? MaybeFailure() : unavailable(path_ + " has changed");
+  if (file_ < 0 || read_token() == token_) return {};
+  return Failure{
+      .cause = Failure::kUnavailable, .text = path_ + " has changed", .extent = Failure::kMap};
 }
 
 // It goes by the path, because the file may have been replaced.

@@ -97,6 +97,11 @@ void add_load(const Settings& settings, SqlTable& table) {
       settings.load_sql.empty()
           ? sql.query_for_keys(SqlDialect::Use::kLoad, select)
           : Sql{"load", select + " FROM " + own_load(settings), table.key.types(), true, true};
+  table.statements[SqlTable::kCompare] = table.statements[SqlTable::kLoad];
+  if (settings.load_sql.empty() && !sql.dialect.traits.locks_rows_first) {
+    table.statements[SqlTable::kCompare] =
+        sql.query_for_keys(SqlDialect::Use::kBatch, select, sql.dialect.traits.lock_rows);
+  }
 }
 
 void add_pages(const Settings& settings, SqlTable& table) {
@@ -304,13 +309,15 @@ Sql write_sql(const Settings& settings, const SqlTable& table, const WriteShape&
   return sql;
 }
 
-Sql has_cells_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape) {
+Sql has_cells_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape,
+                  const std::map<std::string, std::string>& defaults) {
   const Clauses clauses{settings, table};
   Sql sql{"save", "SELECT 1" + clauses.from() + clauses.where_key(), table.key.types()};
   for (size_t i = 0; i < shape.cells.size(); i++) {
     const Column& column = i < table.values.size() ? table.values[i] : *table.expiry;
-    if (shape.cells[i] == WriteShape::kDefault && column.lacks_default)
-      sql.text += " AND " + clauses.dialect.name(column.name) + " IS NULL";
+    const auto known = defaults.find(column.name);
+    if (shape.cells[i] == WriteShape::kDefault && known != defaults.end())
+      sql.text += " AND " + clauses.dialect.has_value(column, "(" + known->second + ")");
     if (shape.cells[i] != WriteShape::kGiven) continue;
     sql.text += " AND " + clauses.dialect.has_value(column, sql_parameter(sql.parameters.size()));
     sql.parameters.push_back(column.type);

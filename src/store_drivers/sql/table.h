@@ -31,11 +31,12 @@ struct WriteShape {
   enum Cell : uint8_t { kStays, kGiven, kDefault };
   bool inserts = false;
   std::vector<Cell> cells;
-  size_t rows = 1;         // only an INSERT can have more
-  bool may_upsert = true;  // all shapes of a batch agree on it
+  size_t rows = 1;  // only an INSERT can have more
+  bool may_upsert = true;
 
   bool operator<(const WriteShape& other) const {
-    return std::tie(inserts, rows, cells) < std::tie(other.inserts, other.rows, other.cells);
+    return std::tie(inserts, rows, may_upsert, cells) <
+           std::tie(other.inserts, other.rows, other.may_upsert, other.cells);
   }
 };
 
@@ -53,6 +54,7 @@ struct SqlTable {
     kDelete,     // key
     kFind,       // keys -> key, expiry in Unix ms
     kLock,       // the same, and it locks the rows
+    kCompare,    // as kLoad. In PostgreSQL it locks the rows, unless it is the user's own
     kFilled,     // keys -> key, and for each value 1 or, if it is NULL, 0
     kMayGroup,   // see SqlDialect::Traits::may_group_sql
     kStatements,
@@ -74,9 +76,10 @@ std::string table_name(const Settings& settings);
 std::string named_columns_sql(const Settings& settings);  // needs no grant for other columns
 // Its parameters are the key and the given cells, for each row.
 Sql write_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape);
-// It has the same parameters, and gives a row if the key's row has the given cells. Of the cells
-// that get their defaults, it compares those that become NULL.
-Sql has_cells_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape);
+// It has the same parameters, and gives a row if the key's row has the given cells. A cell that
+// gets its default is compared if `defaults` has an expression for its column.
+Sql has_cells_sql(const Settings& settings, const SqlTable& table, const WriteShape& shape,
+                  const std::map<std::string, std::string>& defaults);
 Sql repeated_key_sql(const Settings& settings, const SqlTable& table);   // -> a key of several rows
 Sql some_expiries_sql(const Settings& settings, const SqlTable& table);  // -> expiry in Unix ms
 

@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
-#include <unordered_set>
-
-#include "base/store_protocol.h"
 
 namespace cobnut::store_drivers {
 namespace {
@@ -19,74 +16,12 @@ constexpr int kRowLockPauseMs = 5;
 
 }  // namespace
 
-MaybeFailure WriteBatch::run(std::span<Write> writes) {
-  for (Write& write : writes) {
-    write.found = write.has_defaults = false;
-    MaybeFailure refusal = check(write);
-    if (!refusal) continue;
-    // It holds only if the columns are still the same (Q2).
-    if (auto failure = database_.change({})) return failure;
-    return refuse(refusal->text);
-  }
-  // What a write finds depends on earlier writes of its key, so a repeated key begins a new part.
-  Steps steps;
-  std::unordered_set<Bytes> keys(writes.size());
-  for (Write& write : writes) {
-    if (!keys.insert(write.key).second) {
-      if (auto failure = apply(steps)) return failure;
-      steps.clear();
-      keys = {write.key};
-    }
-    steps.push_back({&write});
-  }
-  if (auto failure = apply(steps)) return failure;
-  return database_.commit();
-}
-
-MaybeFailure WriteBatch::check(const Write& write) const {
-  if (!table_.key.fits(write.key)) {
-    return refused("the key " + in_quotes(write.key) + " does not fit the " + table_.key.name() +
-                   ", which takes " + table_.key.fitting_keys());
-  }
-  if (write.action == Write::kExpire && table_.expiry && settings_.table.empty()) {
-    return refused("PEXPIREAT alone needs the setting table");
-  }
-  if (write.action != Write::kSave) return {};
-  size_t known = 0;
-  for (const Column& column : table_.values) {
-    const std::string* value = given_value(write, column).value_or(nullptr);
-    known += value != nullptr;
-    if (value && !column.takes(*value)) {
-      return refused("the column " + in_quotes(column.name) +
-                     " holds only UTF-8 text without zero bytes");
-    }
-  }
-  if (known >= write.row.fields.size()) return {};
-  for (const auto& field : write.row.fields) {
-    if (table_.key.has(field.first)) {
-      const std::string part = table_.key.fields_of(write.key)[field.first];
-      if (field.second == part) continue;
-      return refused("the column " + in_quotes(field.first) +
-                     " is part of the key, so it can only be set to " + in_quotes(part));
-    }
-    if (std::ranges::count(table_.values, field.first, &Column::name) == 0) {
-      return refused("there is no field " + in_quotes(field.first));
-    }
-  }
-  return {};
-}
-
 // Rows are locked only where that matters, because a lock costs nearly as much as an update.
 MaybeFailure WriteBatch::apply(Steps& steps) {
-  const auto resets_expired_row = [](const Step& step) {
-    return step.state == State::kExpired && step.write->scope >= Write::kCreate;
-  };
-  const bool locks_first = dialect_.traits.locks_rows_first;
-  MaybeFailure failure = locks_first ? lock_rows(steps) : find_rows(steps, SqlTable::kFind);
-  if (!failure && !locks_first && has_round_trips() &&
-      std::ranges::any_of(steps, resets_expired_row)) {
-    failure = find_rows(steps, SqlTable::kLock);  // another session may renew such a row
-  }
+  MaybeFailure failure =
+      dialect_.traits.locks_rows_first ? lock_rows(steps) : find_rows(steps, SqlTable::kFind);
+  if (!failure) failure = lock_expired_rows(steps);
+  if (!failure && !steps[0].write->conditions.empty()) failure = compare(steps[0]);
   Steps missed, none;
   if (!failure) failure = send(steps, missed);
   if (failure || missed.empty()) return failure;
@@ -97,28 +32,53 @@ MaybeFailure WriteBatch::apply(Steps& steps) {
   return failure ? failure : send(missed, none);
 }
 
-MaybeFailure WriteBatch::find_rows(Steps& steps, SqlTable::Statement statement) {
-  const auto needs_state = [&](const Write& write) {
-    if (write.action != Write::kSave || is_own_save(write)) return false;
-    return has_round_trips() || (table_.expiry && write.scope >= Write::kCreate);
+// Another session may renew a row that a write is about to reset.
+MaybeFailure WriteBatch::lock_expired_rows(Steps& steps) {
+  const auto resets_row = [](const Step& step) {
+    return step.state == State::kExpired && step.write->scope >= Write::kCreate;
   };
-  const std::string name = settings_.table.empty() ? "" : table_name(settings_);
-  SqlCall calls[] = {{&table_.statements[statement]},
-                     {&table_.statements[SqlTable::kMayGroup], {&name}}};
-  auto& [find, plain] = calls;
+  const bool must_lock = has_round_trips() && !dialect_.traits.locks_rows_first &&
+                         std::ranges::any_of(steps, resets_row);
+  return must_lock ? find_rows(steps, SqlTable::kLock) : MaybeFailure();
+}
+
+MaybeFailure WriteBatch::find_rows(Steps& steps, SqlTable::Statement statement) {
+  std::vector<SqlCall> calls = ask_states(steps, statement);
+  if (calls.empty()) return {};
+  if (auto failure = database_.change(calls)) return failure;
+  take_states(calls, steps);
+  return {};
+}
+
+bool WriteBatch::needs_state(const Write& write) const {
+  if (is_own(write) || settings_.table.empty()) return false;
+  if (is_pipelined_) return true;
+  return write.action == Write::kSave &&
+         (has_round_trips() || (table_.expiry && write.scope >= Write::kUpdate));
+}
+
+std::vector<SqlCall> WriteBatch::ask_states(const Steps& steps, SqlTable::Statement statement) {
+  std::vector<SqlCall> calls = {{.sql = &table_.statements[statement], .map = &database_}};
+  size_t conditioned = 0;
   for (const Step& step : steps) {
-    if (needs_state(*step.write)) add_key(*step.write, find);
+    if (needs_state(*step.write)) add_key(*step.write, calls[0]);
+    conditioned += !step.write->conditions.empty();
   }
-  if (find.parameters.empty()) return {};
-  const bool has_group =
-      !plain.sql->text.empty() && !table_.key.is_loose() && find.keys() >= kRowsOfGroup;
-  if (auto failure = database_.change({calls, has_group ? 2U : 1U})) return failure;
-  if (!plain.sql->text.empty()) may_group_ = !plain.rows.empty();
-  const RowsByKey rows = by_key(find.rows);
+  if (calls[0].parameters.empty()) return {};
+  const Sql& may_group = table_.statements[SqlTable::kMayGroup];
+  if (!may_group.text.empty() && !table_.key.is_loose() &&
+      (calls[0].keys() >= kRowsOfGroup || conditioned > 1))
+    calls.push_back({.sql = &may_group, .parameters = {&name_}, .map = &database_});
+  return calls;
+}
+
+void WriteBatch::take_states(std::span<SqlCall> calls, Steps& steps) {
+  if (!table_.statements[SqlTable::kMayGroup].text.empty())
+    may_group_ = calls.size() > 1 && !calls[1].rows.empty();
+  const RowsByKey rows = by_key(calls[0].rows);
   for (Step& step : steps) {
     if (needs_state(*step.write)) step.state = state_of(*step.write, rows);
   }
-  return {};
 }
 
 // Runs the statement for the keys of these items. `rows` is valid until the next call.
@@ -173,19 +133,37 @@ MaybeFailure WriteBatch::send(Steps& steps, Steps& missed) {
   for (Step& step : steps) {
     std::optional<SqlCall> call = call_of(step);
     if (auto failure = has_round_trips() ? MaybeFailure() : run_at_once(step, call)) return failure;
-    if (step.state == State::kAbsent && step.write->scope == Write::kUpdate)
-      return refuse(kMissingRowHead + in_quotes(step.write->key) + kMissingRowTail);
+    if (const MaybeFailure refusal = refusal_of(step)) return refuse(refusal->text);
     if (!call) continue;
     calls.push_back(std::move(*call));
     sent.push_back(step);
   }
-  if (auto failure = has_round_trips() ? run_remotely(calls, sent) : database_.change({}))
-    return failure;
+  if (auto failure = has_round_trips() ? run_remotely(calls, sent) : MaybeFailure()) return failure;
   if (auto failure = judge_counts(calls, sent, missed)) return failure;
   return find_defaults(sent);
 }
 
-// Nothing can skip a row of a group. So a group has changed all its rows, or has failed.
+// Appends the calls to `groups`, and returns the index of each. Nothing can skip a row of a group.
+// So a group has changed all its rows, or has failed.
+std::vector<size_t> WriteBatch::group(std::span<SqlCall> calls, const Steps& steps,
+                                      std::vector<SqlCall>& groups) {
+  std::vector<size_t> group_of;
+  for (size_t i = 0; i < calls.size(); i = group_of.size()) {
+    const auto is_alike = [&](const Step& step) { return step.shape == steps[i].shape; };
+    const bool is_group = may_group_ && steps[i].inserts && i + kRowsOfGroup <= steps.size() &&
+                          std::ranges::all_of(std::span(steps).subspan(i, kRowsOfGroup), is_alike);
+    const size_t rows = is_group ? kRowsOfGroup : 1;
+    group_of.resize(i + rows, groups.size());
+    SqlCall& group = groups.emplace_back(SqlCall{.sql = calls[i].sql, .map = &database_});
+    if (is_group)
+      group.sql =
+          &statement_of({true, steps[i].shape->cells, rows, steps[i].shape->may_upsert}).second;
+    for (const SqlCall& call : calls.subspan(i, rows))
+      std::ranges::copy(call.parameters, std::back_inserter(group.parameters));
+  }
+  return group_of;
+}
+
 MaybeFailure WriteBatch::run_remotely(std::span<SqlCall> calls, Steps& steps) {
   // These statements do not depend on their rows, so the query for those can be sent with them.
   const auto lacks_state = [&](const Write& write) {
@@ -198,19 +176,7 @@ MaybeFailure WriteBatch::run_remotely(std::span<SqlCall> calls, Steps& steps) {
   const bool finds = !find.parameters.empty();
   std::vector<SqlCall> groups;
   if (finds) groups.push_back(std::move(find));
-  std::vector<size_t> group_of;
-  for (size_t i = 0; i < calls.size(); i = group_of.size()) {
-    const auto is_alike = [&](const Step& step) { return step.shape == steps[i].shape; };
-    const bool is_group = may_group_ && steps[i].inserts && i + kRowsOfGroup <= steps.size() &&
-                          std::ranges::all_of(std::span(steps).subspan(i, kRowsOfGroup), is_alike);
-    const size_t rows = is_group ? kRowsOfGroup : 1;
-    group_of.resize(i + rows, groups.size());
-    SqlCall& group = groups.emplace_back(SqlCall{calls[i].sql});
-    if (is_group)
-      group.sql = &statement_of({true, steps[i].shape->cells, rows, shape_.may_upsert}).second;
-    for (const SqlCall& call : calls.subspan(i, rows))
-      std::ranges::copy(call.parameters, std::back_inserter(group.parameters));
-  }
+  const std::vector<size_t> group_of = group(calls, steps, groups);
   if (auto failure = database_.change(groups)) return failure;
   const RowsByKey found = finds ? by_key(groups[0].rows) : RowsByKey();
   for (size_t i = 0; i < calls.size(); i++) {
@@ -267,13 +233,19 @@ MaybeFailure WriteBatch::judge_counts(std::span<SqlCall> calls, const Steps& ste
 MaybeFailure WriteBatch::judge_skipped_saves(
     std::span<const std::pair<const Step*, SqlCall*>> saves) {
   if (saves.empty()) return {};
+  std::map<std::string, std::string> defaults;
+  const auto resets = [](const auto& save) {
+    return std::ranges::count(save.first->shape->cells, WriteShape::kDefault) > 0;
+  };
+  if (auto failure = std::ranges::any_of(saves, resets) ? ask_defaults(defaults) : MaybeFailure())
+    return failure;
   std::map<WriteShape, Sql> queries;
   std::vector<SqlCall> calls;
   for (const auto& [step, call] : saves) {
     // A row that was surely absent only has to exist now, since a trigger may change its values.
     const bool is_new_row = step->inserts && has_round_trips();
     const auto [query, is_first] = queries.try_emplace(is_new_row ? WriteShape() : *step->shape);
-    if (is_first) query->second = has_cells_sql(settings_, table_, query->first);
+    if (is_first) query->second = has_cells_sql(settings_, table_, query->first, defaults);
     calls.push_back({&query->second, call->parameters});
     calls.back().parameters.resize(query->second.parameters.size());
   }
@@ -282,6 +254,21 @@ MaybeFailure WriteBatch::judge_skipped_saves(
     if (calls[i].rows.empty()) return refuse_skipped(*saves[i].first);
     saves[i].first->write->found = true;
   }
+  return {};
+}
+
+// PostgreSQL is asked each time, because Q2 does not notice a new default there.
+MaybeFailure WriteBatch::ask_defaults(std::map<std::string, std::string>& defaults) {
+  const Sql sql{"save", dialect_.traits.defaults_sql, {Column::kText}};
+  if (sql.text.empty()) {
+    for (const Column& column : table_.values) defaults[column.name] = column.default_sql;
+    if (table_.expiry) defaults[table_.expiry->name] = table_.expiry->default_sql;
+    std::erase_if(defaults, [](const auto& each) { return each.second == "DEFAULT"; });
+    return {};
+  }
+  SqlCall call{&sql, {&name_}};
+  if (auto failure = database_.change({&call, 1})) return failure;
+  for (const Cells& row : call.rows) defaults[row[0].value_or("")] = row[1].value_or("NULL");
   return {};
 }
 
@@ -308,13 +295,11 @@ std::optional<SqlCall> WriteBatch::call_of(Step& step) {
   add_key(write, call);
   if (write.action == Write::kDelete) return call;
   const bool is_save = write.action == Write::kSave;
-  const bool sets_value =
-      is_save && (settings_.has_hashes() ? write.scope == Write::kWhole || !write.row.fields.empty()
-                                         : write.has_value);
+  const bool has_value = sets_value(write);
   shape_.inserts = step.inserts = step.state == State::kAbsent;
-  if (step.inserts && (!sets_value || write.scope == Write::kUpdate)) return std::nullopt;
+  if (step.inserts && (!has_value || write.scope == Write::kUpdate)) return std::nullopt;
 
-  const bool renews = step.state == State::kExpired && write.scope >= Write::kCreate && sets_value;
+  const bool renews = step.state == State::kExpired && write.scope >= Write::kCreate && has_value;
   const bool resets = settings_.has_hashes() && (renews || write.scope == Write::kReplace);
   const auto add = [&](std::optional<const std::string*> given, bool gets_default) {
     shape_.cells.push_back(given          ? WriteShape::kGiven
@@ -322,7 +307,7 @@ std::optional<SqlCall> WriteBatch::call_of(Step& step) {
                                           : WriteShape::kStays);
     if (given) call.parameters.push_back(*given);
   };
-  shape_.may_upsert = !database_.refuses_upserts();
+  shape_.may_upsert = !database_.refuses_upserts() && !is_pipelined_ && write.conditions.empty();
   shape_.cells.clear();
   for (const Column& column : table_.values) {
     add(is_save ? given_value(write, column) : std::nullopt, resets);
@@ -330,7 +315,7 @@ std::optional<SqlCall> WriteBatch::call_of(Step& step) {
   if (table_.expiry)
     add(write.keeps_expiry ? std::nullopt : std::optional(given_expiry(write)), renews);
   if (is_own_save(write)) return call;
-  if (!sets_value &&
+  if (!has_value &&
       std::ranges::count(shape_.cells, WriteShape::kStays) == std::ssize(shape_.cells))
     return std::nullopt;
 
@@ -338,6 +323,12 @@ std::optional<SqlCall> WriteBatch::call_of(Step& step) {
   step.shape = &shape;
   call.sql = &sql;
   return call;
+}
+
+bool WriteBatch::sets_value(const Write& write) const {
+  if (write.action != Write::kSave) return false;
+  return settings_.has_hashes() ? write.scope == Write::kWhole || !write.row.fields.empty()
+                                : write.has_value;
 }
 
 const std::pair<const WriteShape, Sql>& WriteBatch::statement_of(const WriteShape& shape) {

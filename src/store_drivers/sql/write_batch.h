@@ -1,4 +1,4 @@
-// Turns the writes of one EXEC into one transaction, in which each changes only its own columns.
+// Turns the writes of one map into statements, of which each changes only its own columns.
 //
 // A row that exists gets an UPDATE, and any other an INSERT. An upsert alone would fail on a NOT
 // NULL column that the write does not name, and would run the INSERT triggers. For a remote
@@ -22,6 +22,8 @@
 
 namespace cobnut::store_drivers {
 
+inline Failure failed_condition() { return refused("a condition has failed"); }
+
 class WriteBatch {
  public:
   WriteBatch(const Settings& settings, const SqlTable& table, Database& database)
@@ -30,9 +32,6 @@ class WriteBatch {
         table_(table),
         database_(database) {}
 
-  MaybeFailure run(std::span<Write> writes);
-
- private:
   enum class State : uint8_t { kAbsent, kLive, kExpired };
   struct Step {
     Write* write;
@@ -42,11 +41,34 @@ class WriteBatch {
     const WriteShape* shape = nullptr;  // nullptr: it is a DELETE, or uses the user's `save`
   };
   using Steps = std::vector<Step>;  // each key occurs once
-  using OwnSave = std::pair<const Write*, SqlCall*>;
   using RowsByKey = std::unordered_map<Bytes, const Cells*>;
 
+  Database& database() const { return database_; }
+  const Settings& settings() const { return settings_; }
+
+  // What is wrong with the write, whatever its row has.
   MaybeFailure check(const Write& write) const;
+  // Runs the steps in the open transaction. REQUIRES: only the first has conditions.
   MaybeFailure apply(Steps& steps);
+  // Keeps only the keys that have a row.
+  MaybeFailure keep_existing(std::vector<const std::string*>& keys);
+
+ private:
+  friend class WritePipeline;
+  using OwnSave = std::pair<const Write*, SqlCall*>;
+
+  bool needs_state(const Write& write) const;
+  std::vector<SqlCall> ask_states(const Steps& steps, SqlTable::Statement statement);
+  void take_states(std::span<SqlCall> calls, Steps& steps);
+  MaybeFailure lock_expired_rows(Steps& steps);
+  void ask_cells(std::span<const Step> steps, std::vector<SqlCall>& calls);
+  bool meets_conditions(Write& write, const RowsByKey& rows) const;
+  MaybeFailure compare(Step& step);
+  MaybeFailure refusal_of(const Step& step) const;
+  std::vector<size_t> group(std::span<SqlCall> calls, const Steps& steps,
+                            std::vector<SqlCall>& groups);
+  MaybeFailure ask_defaults(std::map<std::string, std::string>& defaults);
+  bool sets_value(const Write& write) const;
   MaybeFailure find_rows(Steps& steps, SqlTable::Statement statement);
   template <typename Items, typename WriteOf>
   MaybeFailure query_rows(SqlTable::Statement statement, const Items& items, WriteOf write_of,
@@ -80,8 +102,10 @@ class WriteBatch {
   const SqlDialect& dialect_;
   const SqlTable& table_;
   Database& database_;
+  const std::string name_ = settings_.table.empty() ? "" : table_name(settings_);
+  bool is_pipelined_ = false;  // a WritePipeline uses this object
   std::map<WriteShape, Sql> statements_;
-  // INSERTs may share statements.
+  // No write changes another row of the table, so INSERTs may share statements.
   bool may_group_ = has_round_trips() && table_.statements[SqlTable::kMayGroup].text.empty();
   WriteShape shape_;                 // each write reuses it, which saves allocations
   ParameterTexts texts_;             // expiries, and parts of keys

@@ -1,4 +1,5 @@
 """The server with real stores. The suite store_program has the details of each stream."""
+import os
 import pathlib
 import re
 import subprocess
@@ -104,6 +105,31 @@ def check_server_as_store(fixture: FollowFixture, program: str) -> None:
     rows.ok("FLUSHALL")
     script(client, f"{SYNC} \n GET m:b -> None")
     assert node.store()["invalidations"] == 2
+
+
+def check_swaps(fixture: FollowFixture, program: str) -> None:
+    path = f"{fixture.folder}/rows.sock"
+    rows = fixture.connect(fixture.server({}, "--save", "", "--unixsocket", path, program=program))
+    rows.ok("SET m:a old", "SELECT 1", "SET m:a new", "SWAPDB 2 3")
+    node, client = fixture.serve_maps({MAP: f"store unix:{path} store-timeout 15s {FOLLOW}"})
+    script(client, f"{SYNC} \n GET m:a -> old \n {SYNC} \n {SYNC} \n DBSIZE -> 1")
+    rows.ok("SWAPDB 0 1")
+    script(client, f"{SYNC} \n GET m:a -> new")
+    rows.call_all([["MULTI"], ["SWAPDB", 1, 0], ["CONFIG", "RESETSTAT"], ["SWAPDB", 2, 3], ["SWAPDB", 2, 3], ["EXEC"]])
+    script(client, f"{SYNC} \n GET m:a -> old \n {SYNC} \n DBSIZE -> 1")
+    rows.ok("ACL SETUSER default -info")
+    script(client, f"{SYNC} \n GET m:a -> old \n {SYNC} \n DBSIZE -> 1")
+    assert node.store()["following"] == 1
+
+
+def test_swapdb_redis(fixture: FollowFixture) -> None:
+    """SWAPDB resets the map, also if CONFIG RESETSTAT hides it; following goes on where INFO is forbidden"""
+    check_swaps(fixture, os.environ.get("COBNUT_TEST_REDIS") or program_of("redis"))
+
+
+def test_swapdb_cobnut(fixture: FollowFixture) -> None:
+    """the same with another Cobnut as the store"""
+    check_swaps(fixture, fixture.binary)
 
 
 def test_redis(fixture: FollowFixture) -> None:

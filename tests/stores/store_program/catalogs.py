@@ -1,4 +1,4 @@
-"""CATALOG: which tables a delete can reach, and whether a table has checks."""
+"""CATALOG: which tables a delete can reach, which are related, and what a table and its columns check."""
 from tests.harness import until
 from tests.harness.marks import long
 from tests.harness.mysql import trigger_sql
@@ -79,6 +79,69 @@ def test_catalog_of_kind(fixture: SqlFixture) -> None:
         fixture.path("link.db").symlink_to(fixture.file)
         other = fixture.start(address="link.db")
     assert client.call("CATALOG")[0] == other.call("CATALOG")[0] != b""
+
+
+def relations(client: StoreClient) -> tuple[int, str]:
+    """Whether it has code, and the related tables."""
+    reply = client.call("CATALOG")
+    return reply[5], " ".join(name.decode().split(".")[-1] for name in reply[6])
+
+
+def columns(client: StoreClient) -> dict[str, str]:
+    words = [word.decode() for word in client.call("CATALOG")[7]]
+    return {words[at]: "|".join(words[at + 1:at + 5]) for at in range(0, len(words), 5)}
+
+
+def test_related_tables(fixture: SqlFixture) -> None:
+    """tables are related along foreign keys in both directions, and to themselves by a further unique key"""
+    fixture.sql(table_sql("t") + table_sql("lone") + "CREATE VIEW v AS SELECT * FROM t")
+    client, lone = fixture.start(), fixture.start(table="lone")
+    assert relations(client) == (0, "")
+    fixture.sql(table_sql("a", "t (id)") + table_sql("up") + table_sql("b", "up (id)")[:-2] +
+                ", FOREIGN KEY (body) REFERENCES a (id)); CREATE UNIQUE INDEX i ON lone (body, id)")
+    assert (relations(client), relations(lone)) == ((0, "a b t up"), (0, ""))
+    fixture.sql("CREATE UNIQUE INDEX j ON lone (body)")
+    add_trigger(fixture, "DELETE", "t")
+    assert (relations(client), relations(lone)) == ((1, "a b t up"), (0, "lone"))
+    assert relations(fixture.start(table="lone", delete="DELETE FROM lone WHERE id = $1"))[0] == 1
+    assert relations(fixture.start(table="v", read_only="yes")) == (1, "*")
+    if isinstance(fixture, PostgresFixture):
+        fixture.sql(table_sql("p")[:-1] + " PARTITION BY RANGE (id); CREATE TABLE p1 PARTITION OF p DEFAULT")
+        parted = fixture.start(table="p")
+        assert relations(parted) == (0, "")
+        fixture.sql("ALTER TABLE p1 ADD FOREIGN KEY (body) REFERENCES lone")
+        assert relations(parted) == relations(lone) == (0, "lone p p1") and columns(parted) == {"body": "1|null||"}
+
+
+def test_catalog_columns(fixture: SqlFixture) -> None:
+    """the catalog tells the keys, the defaults and the scale of each column; a constant is what a load returns"""
+    fixture.sql(table_sql("up") + "CREATE TABLE t (id integer PRIMARY KEY, p integer, u integer UNIQUE,"
+                " n integer DEFAULT -100, role text DEFAULT 'user', word text DEFAULT 'NULL', blank text DEFAULT '',"
+                " yes boolean DEFAULT true, price numeric(9, 2) DEFAULT 1.5, rate real DEFAULT 2,"
+                " at timestamp NULL DEFAULT CURRENT_TIMESTAMP, FOREIGN KEY (p) REFERENCES up (id));"
+                "INSERT INTO t (id) VALUES (1)")
+    client = fixture.start(columns="id, *")
+    scale = "-1" if fixture.kind == "sqlite" else "2"
+    expected = {name.decode(): f"0|constant|{value.decode()}|{scale if name == b'price' else ''}"
+                for name, value in client.hash(1).items()}
+    assert columns(client) == expected | {"p": "1|null||", "u": "1|null||", "at": "0|computed||"}
+    fixture.sql("ALTER TABLE t ADD g integer GENERATED ALWAYS AS (n + 1) VIRTUAL; CREATE UNIQUE INDEX i ON t (g)"
+                if fixture.kind == "mysql" else "CREATE UNIQUE INDEX i ON t (u) WHERE n > 0")
+    assert all(facts.startswith("1") for facts in columns(client).values())
+
+
+def test_limits_are_checks(fixture: SqlFixture) -> None:
+    """a type that refuses more than the usual ones is a check, if the map has its column"""
+    types = ["integer NOT NULL DEFAULT 0"]
+    if fixture.kind != "sqlite":
+        types += ["smallint", "varchar(5)", "numeric(5, 2)"]
+        types += ["int unsigned", "enum('a')"] if fixture.kind == "mysql" else ["mood"]
+    fixture.sql(("CREATE TYPE mood AS ENUM ('a');" if fixture.kind == "postgres" else "") +
+                "CREATE TABLE t (id integer PRIMARY KEY, body bigint" +
+                "".join(f", c{number} {each}" for number, each in enumerate(types)) + ")")
+    assert catalog(fixture.start())[0] == 0
+    for number, each in enumerate(types):
+        assert catalog(fixture.start(columns=f"id, c{number}"))[0] == 1, each
 
 
 @long

@@ -40,7 +40,7 @@ def test_scopes(fixture: SqlFixture) -> None:
             (live, put(1, "REPLACE", "NONE", name="Bo"), 2, fresh),
             (live, put(1, "REPLACE", removed=["city", "n"], name="Bo"), 1, f"Bo|||{FUTURE_MS}"),
             (expired, put(1, name="Bo"), 1, "Bo|Rome|1|5"),
-            (expired, put(1, "CREATE", name="Bo"), 2, fresh),
+            (expired, put(1, "CREATE", FUTURE_MS, name="Bo"), 2, f"{fresh}{FUTURE_MS}"),
             (expired, put(1, "REPLACE", name="Bo"), 2, fresh),
             (None, put(1, name="Bo"), 2, fresh),
             (None, put(1, "CREATE", FUTURE_MS, removed=["city"], n=0), 1, f"||0|{FUTURE_MS}"),
@@ -52,8 +52,8 @@ def test_scopes(fixture: SqlFixture) -> None:
     assert client.batch(put(1, n=1), ["DEL", 1], put(1, name="a"), put(1, city="b")) == [2, 1, 2, 1]
     assert fixture.sql("SELECT * FROM t") == ["1|a|b|7|"]
     fixture.sql("UPDATE t SET ends = 5")
-    assert fixture.start(columns="id, (city, n), ends").call(*put(1, "CREATE", n=1)) == 2
-    assert fixture.sql("SELECT * FROM t") == ["1|a|Oslo|1|"]
+    assert fixture.start(columns="id, (city, n), ends").call(*put(1, "CREATE", FUTURE_MS, n=1)) == 2
+    assert fixture.sql("SELECT * FROM t") == [f"1|a|Oslo|1|{FUTURE_MS}"]
 
 
 def test_scope_update(fixture: SqlFixture) -> None:

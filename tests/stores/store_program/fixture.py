@@ -72,6 +72,7 @@ class ProgramFixture(Fixture):
     """`settings` hold for every store that the scenario starts, unless it names others."""
 
     kind = "http"
+    old_binary = ""  # the server of an earlier release
 
     def __init__(self, binary: str, folder: str) -> None:
         super().__init__(binary, folder)

@@ -1,9 +1,13 @@
 """What PostgreSQL's stream reports for each kind of table and statement, and what --check asks for."""
 from __future__ import annotations
 
+import itertools
+import pathlib
 import random
 
 from tests.harness import until
+from tests.harness.marks import long
+from tests.harness.programs import sanitizer
 
 from .fixture import ALL_BYTES, ODD_KEYS, fails
 from .streams import ALL, Stream, StreamFixture
@@ -122,6 +126,72 @@ def test_spelling(fixture: StreamFixture) -> None:
         fixture.await_no_slot()
         fixture.use(fixture.server, f"TEMPLATE template0 ENCODING '{encoding}'")
         insert("text", "('größe', E'\\xff')", "größe".encode())
+
+
+def test_encodings(fixture: StreamFixture) -> None:
+    """bytes that UTF-8 lacks end no stream, and keys and names of columns are converted"""
+    for encoding, text, odd in (("WIN1252", "€ö", "e2809d"), ("EUC_JP", "日本～", "f5a1")):
+        fixture.use(fixture.server, f"TEMPLATE template0 ENCODING '{encoding}'")
+        fixture.create(f'CREATE TABLE t ("{text}" text, b bytea, body text, unused text, PRIMARY KEY ("{text}", b));'
+                       "CREATE TABLE unmapped (v text);" + PUBLISH + ", unmapped")
+        value, key = f"convert_from('\\x{odd}', '{encoding}')", f"a{text}:".encode() + b"\xff"
+        with fixture.follow(columns=f'("{text}", b), body') as stream, fixture.client() as client:
+            expect(fixture, stream, f"INSERT INTO unmapped VALUES ({value})")
+            expect(fixture, stream, f"INSERT INTO t VALUES ('a{text}', '\\xff', 'v', {value})", key)
+            assert client.call("GET", key) == b"v"
+            fixture.sql(f"INSERT INTO t VALUES ({value}, '')")
+            assert ALL not in stream.sync()
+            expect(fixture, stream, "DELETE FROM t WHERE body = 'v'", key)
+        fixture.await_no_slot()
+
+
+def test_left_out(fixture: StreamFixture) -> None:
+    """FOR ALL TABLES may leave a table out. Before version 19 and its EXCEPT, only those of initdb show that"""
+    left_out = "information_schema.sql_parts"
+    fixture.create(f"CREATE PUBLICATION cobnut FOR ALL TABLES; ALTER TABLE {left_out} ADD PRIMARY KEY (feature_id);"
+                   f"CREATE TABLE t (LIKE {left_out} INCLUDING ALL)")
+    fixture.settings["columns"] = "feature_id, feature_name"
+    fixture.check(0)
+    fixture.check(1, f"leaves out {left_out}", table=left_out)
+    fixture.sql(f"ALTER TABLE {left_out} INHERIT t")
+    fixture.start()
+    Stream(fixture).ends(f"leaves out {left_out}", pings=False)
+
+
+def check_wide_message(fixture: StreamFixture, statement: str) -> None:
+    def megabytes() -> int:
+        status = pathlib.Path(f"/proc/{fixture.processes[-1].pid}/status").read_text(encoding="ascii")
+        return int(status.partition("RssAnon:")[2].split()[0]) >> 10
+
+    def writes_go_on() -> bool:
+        key = next(keys)
+        expect(fixture, stream, f"INSERT INTO t (id) VALUES ({key})", b"%d" % key)
+        assert client.call("GET", 1) == b"old"
+        return (now := fixture.sql(slots)) != first and len(now) == 1
+
+    fixture.create(PLAIN + "CREATE TABLE files (body bytea);" + PUBLISH + ", files")
+    stream, client, keys = fixture.follow(), fixture.client(), itertools.count(2)
+    first, before = fixture.sql(slots := "SELECT slot_name FROM pg_replication_slots"), megabytes()
+    other = fixture.session()
+    other.run("BEGIN;" + MANY.replace("1000, 3499", "-2500, -1") + UPDATE)
+    expect(fixture, stream, statement)
+    other.run("ROLLBACK; BEGIN; INSERT INTO t (id) VALUES (0)")
+    until("another connection has taken over", writes_go_on)
+    other.run("COMMIT")
+    assert stream.sync() == [b"0"]
+    until("the memory is free", lambda: sanitizer(fixture.program) or not stream.sync() and megabytes() < before + 12)
+
+
+def test_wide_row(fixture: StreamFixture) -> None:
+    """the memory for a wide row is freed again, and the stream misses and repeats nothing"""
+    check_wide_message(fixture, "INSERT INTO files VALUES (repeat('x', 10000000)::bytea)")
+
+
+@long
+def test_wide_message(fixture: StreamFixture) -> None:
+    """the same for the logical messages of another program"""
+    check_wide_message(fixture, "SELECT pg_logical_emit_message(true, 'other', repeat('x', n * 1000000))"
+                                " FROM unnest('{20, 12, 16}'::int[]) n")
 
 
 def test_no_loads(fixture: StreamFixture) -> None:

@@ -29,6 +29,18 @@ def test_skipped_rows(fixture: SqlFixture) -> None:
     assert client.call(*put(1, "REPLACE", n=1.5, doc="{}")) == 2
 
 
+def test_skipped_defaults(fixture: SqlFixture) -> None:
+    """a skipped replacement is refused if a cell lacks its default"""
+    fixture.sql("CREATE TABLE t (id integer PRIMARY KEY, name text, admin boolean DEFAULT false, n integer DEFAULT 1);"
+                "CREATE TABLE log (x integer); INSERT INTO t VALUES (1, 'a', true, 1), (2, 'a', false, 2),"
+                " (3, 'a', false, 1)")
+    skip(fixture, "UPDATE", "NEW.name = OLD.name")
+    client = fixture.start(columns="id, *")
+    for key in (1, 2):
+        fails(client.call(*put(key, "REPLACE", name="a")), "ERR", "has skipped")
+    assert client.call(*put(3, "REPLACE", name="a")) == 2
+
+
 def test_soft_delete(fixture: SqlFixture) -> None:
     """a trigger may mark a row in place of a delete, if loads no longer find it"""
     fixture.sql("CREATE TABLE t (id integer PRIMARY KEY, body text, gone integer); INSERT INTO t VALUES (1, 'v', 0)")

@@ -4,7 +4,7 @@ from tests.harness.requests import fields_of
 from tests.harness.resp import as_text
 from tests.harness.runner import Counts
 
-from .databases import MAPS
+from .databases import CHAIN, MAPS
 from .orders import REFUSED, STORED, outcome_of
 from .sessions import Refused
 from .trial import Action, Trial, nothing
@@ -24,29 +24,34 @@ class BehindTrial(Trial):
                 self.admin.ok(f"MAP.SET {table}:* write-delay {self.dice.choice(['1ms', '1h', '1h'])}")
             deleted = self.write_some(left, counts)
             if not left:
+                self.ledger.book_some()
+                self.ledger.read_replies()
                 meanwhile()
             self.await_sent()
+            self.ledger.judge(self.admin)
             for row in deleted:
-                if row.table == "notes":
+                if row.table in CHAIN[1:]:
                     self.evict(row)  # the cache does not see a cascade
         return counts
 
     def write_some(self, left: list[Write], counts: Counts) -> set[Row]:
-        """Stops before a write that the manual lets differ if it is merged. Returns the rows that were deleted."""
-        inserted: set[Row] = set()
+        """Stops before a write that may replace a DEL, or builds on a key whose row a cascade has taken.
+
+        Returns the rows that were deleted.
+        """
         deleted: set[Row] = set()
+        cascaded: set[Row] = set()
         before = self.twins_rows()
         while left:
             write = left[0]
-            needs_insert = write.name == "HINCRBY" or (write.name, write.row.table) == ("DEL", "folders")
-            if write.row in deleted or (write.row in inserted and needs_insert):
+            if write.row in deleted or (write.row in cascaded and not write.is_whole):
                 break
             counts[self.write(left.pop(0))] += 1
             after = self.twins_rows()
-            inserted |= after - before
-            deleted |= {write.row} | (before - after) if write.name == "DEL" else set()
+            deleted |= {write.row} if write.name == "DEL" else set()
+            cascaded = (cascaded | before) - after
             before = after
-        return deleted
+        return deleted | cascaded
 
     def twins_rows(self) -> set[Row]:
         twin = self.databases.twin

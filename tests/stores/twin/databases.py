@@ -16,7 +16,9 @@ Session = Union[PostgresSession, MysqlSession]
 
 # Each table has a map of its name, with these fields. A parent comes before its children.
 MAPS = {"stock": "columns id,amount", "hits": "columns id,amount", "accounts": "columns id,*",
-        "profiles": "columns id,body value-type json", "folders": "columns id,name", "notes": "columns id,*"}
+        "profiles": "columns id,body value-type json", "folders": "columns id,name", "notes": "columns id,*",
+        "pins": "columns id,*", "receipts": "columns id,name", "ledgers": "columns id,amount"}
+CHAIN = ("folders", "notes", "pins")  # each cascades to the next
 IDS = range(1, 4)
 # Only SQL sets `memo`, so a row loses it when it is deleted and inserted again.
 COLUMNS = {
@@ -27,12 +29,17 @@ COLUMNS = {
     "profiles": "body {json}",
     "folders": "name text",
     "notes": "folder int NOT NULL, body varchar(99) DEFAULT 'empty' CHECK (body <> ''), "
-             "FOREIGN KEY (folder) REFERENCES folders (id) ON DELETE CASCADE"}
+             "FOREIGN KEY (folder) REFERENCES folders (id) ON DELETE CASCADE",
+    "pins": "note int NOT NULL, pos int UNIQUE, FOREIGN KEY (note) REFERENCES notes (id) ON DELETE CASCADE",
+    "receipts": "name text, price int",
+    "ledgers": "amount bigint CHECK (amount >= 0)"}
 # `peak` shows each balance that was stored, and `due_day` shows the time zone of the writer's session.
+# `price` shows what `hits` had when the receipt was inserted.
 TRIGGERS = {
     "stock": "{set} NEW.worth = 3 * NEW.amount; {set} NEW.changed = LOCALTIMESTAMP;",
     "accounts": "{set} NEW.peak = greatest(NEW.peak, NEW.balance); {set} NEW.due_day = CAST(NEW.due AS date); "
-                "IF NEW.name = 'banned' THEN {refuse}; END IF;"}
+                "IF NEW.name = 'banned' THEN {refuse}; END IF;",
+    "receipts": "{set} NEW.price = coalesce(NEW.price, (SELECT amount FROM hits WHERE id = NEW.id), -99);"}
 COMPARED = {"stock": "id, memo, amount, worth, "
                      "changed BETWEEN LOCALTIMESTAMP - INTERVAL '4' HOUR AND LOCALTIMESTAMP + INTERVAL '4' HOUR"}
 
@@ -94,7 +101,7 @@ class Databases:
     def create_tables(self) -> None:
         self.run_everywhere(f"DROP TABLE IF EXISTS {', '.join(reversed(MAPS))}")
         for table, columns in COLUMNS.items():
-            memo = "" if table == "notes" else "memo varchar(99) DEFAULT 'new', "
+            memo = "" if table in CHAIN[1:] else "memo varchar(99) DEFAULT 'new', "
             self.run_everywhere(f"CREATE TABLE {table} (id int PRIMARY KEY, {memo}{columns.format(**self.dialect)})")
         for table, body in TRIGGERS.items():
             self.create_trigger(table, body.format(**self.dialect))

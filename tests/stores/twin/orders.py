@@ -4,12 +4,14 @@ It tries all orders, and both outcomes of each write in doubt. So no timing can 
 """
 from __future__ import annotations
 
+import collections
 import dataclasses
+import itertools
 import re
 
 from tests.harness.resp import as_text, is_error
 
-from .databases import Databases, Session, rows_of
+from .databases import CHAIN, Databases, Session, rows_of
 from .sessions import Refused, Rows
 from .writes import Row, Write
 
@@ -27,9 +29,10 @@ def outcome_of(reply: object) -> str:
 
 def scope_of(row: Row) -> tuple[tuple[str, str], ...]:
     """The tables and conditions of the rows that a write to this one may change, or depend on."""
-    if row.table in ("folders", "notes"):
-        return ("folders", "true"), ("notes", "true")
-    return ((row.table, f"id = {row.id}"),)
+    if row.table in CHAIN:
+        return tuple((table, "true") for table in CHAIN)
+    tables = ("hits", "receipts") if row.table in ("hits", "receipts") else (row.table,)
+    return tuple((table, f"id = {row.id}") for table in tables)
 
 
 @dataclasses.dataclass(eq=False)
@@ -39,13 +42,18 @@ class Answered:
     place: int  # in the client's pipeline
     reply: object
     outcome: str
+    can_run_again: bool  # it is one command, and its client has sent no other
 
     def must_follow(self, other: Answered) -> bool:
-        """A pipeline keeps the order of each key, and its deletes overtake no acknowledged write."""
+        """A pipeline keeps the order of each key, and of all writes that are acknowledged."""
         if self.client != other.client or self.place <= other.place or REFUSED in (self.outcome, other.outcome):
             return False
-        cascades = (self.write.name, self.write.row.table, other.write.row.table) == ("DEL", "folders", "notes")
-        return self.write.row == other.write.row or (cascades and other.write.name != "DEL" and other.outcome == STORED)
+        return self.write.row == other.write.row or self.outcome == other.outcome == STORED
+
+    def may_fail_with(self, other: Answered) -> bool:
+        """It may have built on the other write, which is not stored."""
+        return (not self.can_run_again and (self.client, self.place) != (other.client, other.place) and
+                self.write.row == other.write.row and other.outcome != STORED)
 
     def may_merge_with(self, other: Answered) -> bool:
         return (self.write.row == other.write.row and self.write.name == other.write.name == "SET" and
@@ -56,7 +64,7 @@ class Answered:
 
 
 class Search:
-    """For the writes of one scope. It leaves the twin with the rows of the order that it has found."""
+    """For the writes of one scope. It leaves the twin's open transaction with the rows of the order that it finds."""
 
     def __init__(self, databases: Databases, writes: list[Answered]) -> None:
         self.twin, self.writes, self.scope = databases.twin, writes, scope_of(writes[0].write.row)
@@ -66,12 +74,12 @@ class Search:
     def rows(self, session: Session) -> tuple[Rows, ...]:
         return tuple(rows_of(session, *part) for part in self.scope)
 
-    def run(self) -> None:
-        self.twin.run("BEGIN")
-        is_found = self.can_finish(tuple(each for each in self.writes if each.outcome != NOT_RUN))
-        self.twin.run("COMMIT")
-        assert is_found, "\n".join(["no order of these writes explains their replies and rows:", *map(str, self.writes),
-                                    f"before: {self.rows(self.twin)}", f"after:  {self.goal}"])
+    def complaint(self) -> str:
+        """It is empty if there is an order."""
+        if self.can_finish(tuple(each for each in self.writes if each.outcome != NOT_RUN)):
+            return ""
+        return "\n".join(["no order of these writes explains their replies and rows:", *map(str, self.writes),
+                          f"before: {self.rows(self.twin)}", f"after:  {self.goal}"])
 
     def can_finish(self, left: tuple[Answered, ...]) -> bool:
         rows = self.rows(self.twin)
@@ -102,4 +110,19 @@ class Search:
         if first.outcome == STORED:
             return is_refused_by_twin and any(map(first.may_merge_with, rest))
         earlier = [each for each in self.writes if each is not first and each not in rest]
-        return is_refused_by_twin or first.write.may_be_refused() or any(map(first.may_merge_with, earlier))
+        return (is_refused_by_twin or first.write.may_be_refused() or
+                any(first.may_merge_with(each) or first.may_fail_with(each) for each in earlier))
+
+
+def judge(databases: Databases, answers: list[Answered], refused_requests: list[list[Answered]]) -> None:
+    """Each refused request has several answers, of which the twin must explain one. It commits the order found."""
+    for choice in itertools.product(*refused_requests):
+        scopes = collections.defaultdict(list)
+        for answer in (*answers, *choice):
+            scopes[scope_of(answer.write.row)].append(answer)
+        databases.twin.run("BEGIN")
+        complaint = next(filter(None, (Search(databases, writes).complaint() for writes in scopes.values())), "")
+        databases.twin.run("ROLLBACK" if complaint else "COMMIT")
+        if not complaint:
+            return
+    raise AssertionError(complaint)

@@ -32,13 +32,13 @@ def twin(kind: type[Databases], fixture: StoreFixture) -> Counts:
 
 @long
 def twin_through(kind: type[Databases], fixture: StoreFixture, seeds: range) -> Counts:
-    """the twin explains each reply and row of many clients on few keys, through migrations, switchovers and crashes"""
+    """the twin explains each reply and row of many clients on few keys, through migrations, crashes and failovers"""
     return run(fixture, kind, [(ThroughTrial, seed) for seed in seeds], is_long=True)
 
 
 @long
 def twin_behind(kind: type[Databases], fixture: StoreFixture, seeds: range) -> Counts:
-    """merged writes of several maps leave the twin's rows, through migrations, switchovers and crashes"""
+    """merged writes of several maps leave the twin's rows, through migrations, crashes and failovers"""
     return run(fixture, kind, [(BehindTrial, seed) for seed in seeds], is_long=True)
 
 

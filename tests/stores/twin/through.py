@@ -3,6 +3,8 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import dataclasses
+import itertools
 import select
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -12,9 +14,9 @@ from tests.harness.requests import Request
 from tests.harness.resp import Error
 from tests.harness.runner import Counts
 
-from .orders import IN_DOUBT, NOT_RUN, REFUSED, Answered, Search, outcome_of, scope_of
+from .orders import NOT_RUN, REFUSED, Answered, judge, outcome_of
 from .trial import CLIENTS, LONG_TIMEOUT, Action, Trial, nothing
-from .writes import Write, add_to_field, unless_deleted
+from .writes import Write, add_to_field, as_one, unless_deleted
 
 SCRIPT = "return redis.pcall(ARGV[1], KEYS[1], unpack(ARGV, 2))"
 SCRIPT_SHARE = PAIR_SHARE = 0.1
@@ -28,7 +30,7 @@ class Sent(NamedTuple):
     client: Client
     number: int  # of the client
 
-    def read(self, place: int) -> Iterator[Answered]:
+    def read(self, place: int, is_alone: bool) -> Iterator[Answered]:
         reply: Any = Error("INDETERMINATE the server has ended")
         with contextlib.suppress(ConnectionError):
             reply = [self.client.read() for _ in self.requests][-1]
@@ -37,11 +39,19 @@ class Sent(NamedTuple):
             commands += len(write.commands)
             own = reply[commands - 1] if isinstance(reply, list) else reply
             outcome = outcome_of(own)
-            if outcome == REFUSED and own is reply and len(self.writes) > 1 and f"; '{write.row.key}'" not in own:
-                outcome = IN_DOUBT if own.endswith("other keys may be") else NOT_RUN
+            if outcome == REFUSED and own is reply and len(self.writes) > 1:
+                outcome = NOT_RUN  # `refusals_of()` stands for the whole request
             elif outcome == REFUSED and self.requests[0][0] == "EVAL" and "has no column" in own:
                 outcome = NOT_RUN  # a script cannot wait until the server knows a new column
-            yield Answered(write, self.number, place, own, outcome)
+            yield Answered(write, self.number, place, own, outcome, is_alone and self.requests == write.commands)
+
+
+def refusals_of(request: list[Answered]) -> list[Answered]:
+    """A refused transaction of several writes fails as one, in the scope of any of them. Other requests have none."""
+    if len(request) == 1 or any(each.outcome != NOT_RUN or outcome_of(each.reply) != REFUSED for each in request):
+        return []
+    writes = [each.write for each in request]
+    return [dataclasses.replace(each, write=as_one(each.write.row, writes), outcome=REFUSED) for each in request]
 
 
 class ThroughTrial(Trial):
@@ -52,6 +62,7 @@ class ThroughTrial(Trial):
 
     def play(self, writes: list[Write], meanwhile: Action = nothing, *, in_order: bool = False) -> Counts:
         sent = self.send(writes, in_order)
+        self.ledger.book_some()
         select.select([self.dice.choice(sent).client.socket], [], [], WAIT_SECONDS)  # until some have their replies
         meanwhile()
         return self.judge(self.receive(sent))
@@ -76,17 +87,17 @@ class ThroughTrial(Trial):
         return [("EVAL", SCRIPT, 1, key, name, *rest)] if self.dice.random() < SCRIPT_SHARE else commands
 
     def receive(self, sent: list[Sent]) -> list[Answered]:
-        answers = [answer for place, each in enumerate(sent) for answer in each.read(place)]
+        requests = collections.Counter(each.number for each in sent)
+        answers = [answer for place, each in enumerate(sent) for answer in each.read(place, requests[each.number] == 1)]
+        self.ledger.read_replies()
         self.history += map(str, answers)
         return answers
 
     def judge(self, answers: list[Answered]) -> Counts:
         self.await_sent()
-        scopes = collections.defaultdict(list)
-        for answer in answers:
-            scopes[scope_of(answer.write.row)].append(answer)
-        for writes in scopes.values():
-            Search(self.databases, writes).run()
+        self.ledger.judge(self.admin)
+        requests = [list(request) for _, request in itertools.groupby(answers, lambda answer: answer.place)]
+        judge(self.databases, answers, list(filter(None, map(refusals_of, requests))))
         return Counts(outcome_of(answer.reply) for answer in answers)
 
     def deleted_by_sql(self) -> None:

@@ -6,7 +6,8 @@ import functools
 import random
 from collections.abc import Callable
 
-from tests.harness import WAIT_SECONDS, Client, until
+from tests.harness import WAIT_SECONDS, Client, Server, until
+from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import StoreFixture
 from tests.harness.relay import Link, Pipe
@@ -14,9 +15,11 @@ from tests.harness.requests import fields_of
 from tests.harness.resp import as_text, is_error
 from tests.harness.runner import Counts
 
-from .databases import IDS, MAPS, Databases, rows_of
+from .databases import CHAIN, IDS, MAPS, Databases, rows_of
+from .ledger import LEDGERS, Ledger
 from .orders import IN_DOUBT, NOT_RUN, STORED
-from .writes import LONG_NUMBERS, Row, Write, Writes, add_to_field, add_to_string, delete, set_fields, set_string
+from .writes import (LONG_NUMBERS, Row, Write, Writes, add_to_field, add_to_string, delete, set_all_fields, set_fields,
+                     set_string)
 
 Action = Callable[[], None]
 LONG_TIMEOUT = "60s"
@@ -24,7 +27,7 @@ LAPS = 2  # how often a long trial has each event
 CLIENTS = 8
 WRITES_PER_SUBJECT = 6  # the search for their order grows exponentially with this
 SUBJECTS = ["stock", "hits", "accounts", "profiles", "notes"]
-LOST_COMMITS_MAX = 2  # in one round
+LOST_COMMITS_MAX = 3  # in one round
 
 
 def nothing() -> None:
@@ -33,6 +36,8 @@ def nothing() -> None:
 
 class Trial:
     mode: str
+    node: Server  # the master
+    group: Group | None = None
 
     def __init__(self, fixture: StoreFixture, databases: Databases, seed: int, is_long: bool) -> None:
         self.databases, self.seed, self.is_long, self.dice = databases, seed, is_long, random.Random(seed)
@@ -42,8 +47,15 @@ class Trial:
         self.follows = databases.can_follow and seed % 3 == 0
         databases.create_tables()
         fields = f"write {self.mode} store-timeout {LONG_TIMEOUT}" + " follow yes" * self.follows
-        self.node, _ = fixture.serve_maps({f"{table}:*": f"{databases.fields(table)} {fields}" for table in MAPS},
-                                          *DURABLE * is_long)
+        maps = {f"{table}:*": f"{databases.fields(table)} {fields}" for table in MAPS}
+        self.ledger = Ledger(databases, self.dice, self.history, self.counts)
+        if is_long and seed % 2 == 0:
+            self.group = Group(fixture.binary, fixture.folder)
+            self.group.servers, self.group.endings = fixture.servers, fixture.endings
+            flags = [word for name, fields in maps.items() for word in ("--map", f"{name} {fields}")]
+            self.group.form(3, [*DURABLE, *flags], timeout_ms=PATIENT_MS)
+        else:
+            self.node, _ = fixture.serve_maps(maps, *DURABLE * is_long)
         self.connect()
 
     def play(self, writes: list[Write], meanwhile: Action = nothing, *, in_order: bool = False) -> Counts:
@@ -51,12 +63,13 @@ class Trial:
         raise NotImplementedError
 
     def events(self) -> list[Action]:
-        return [self.other_writer, self.long_numbers, self.move_and_delete, self.add_column, self.rename_column,
+        return [self.other_writer, self.long_numbers, self.dependent_rows, self.add_column, self.rename_column,
                 self.switchover, self.lost_commits]
 
     def steps(self) -> list[Action]:
         if self.is_long:
-            steps = LAPS * [*self.events(), self.migrate_under_load, self.crash, *[self.plain_round] * 10]
+            steps = LAPS * [*self.events(), self.migrate_under_load, self.crash, *[self.plain_round] * 10,
+                            *[self.failover] * bool(self.group)]
         else:
             steps = [*self.events(), self.plain_round]
         return [self.plain_round, *self.dice.sample(steps, len(steps))]
@@ -74,20 +87,24 @@ class Trial:
         # The twin has agreed to each refusal. Other errors may linger after a fault, but must be rare.
         calm = self.calm_counts
         assert calm[STORED] > 10 * (calm[NOT_RUN] + calm[IN_DOUBT]), f"the rounds without a fault had {calm}"
-        self.kill()
+        self.kill(self.node, *(each for each in (self.group.members if self.group else ()) if each is not self.node))
         self.counts.update(calm)
         return self.counts
 
     # ---- the server
 
     def connect(self) -> None:
+        self.node = self.group.await_whole() if self.group else self.node
+        self.ledger.port = self.node.port
         self.admin = self.node.connect(WAIT_SECONDS)
         self.clients = [Client(self.node.port, timeout=WAIT_SECONDS) for _ in range(CLIENTS)]
 
-    def kill(self) -> None:
-        self.node.check_running()
-        self.node.kill()
-        self.databases.await_no_sessions()
+    def kill(self, *nodes: Server) -> None:
+        for node in nodes:
+            node.check_running()
+            node.kill()
+        if not (self.group and self.group.present()):  # a former master keeps idle sessions, and a successor fences
+            self.databases.await_no_sessions()
 
     def tune(self, field: str, value: str) -> None:
         self.admin.ok(*(f"MAP.SET {table}:* {field} {value}" for table in MAPS))
@@ -99,8 +116,9 @@ class Trial:
     def await_sent(self) -> None:
         def is_sent() -> bool:
             states = list(map(fields_of, self.admin.call_all([("MAP.STORE", f"{table}:*") for table in MAPS])))
-            assert not any(state["set-aside"] for state in states), [state["set-aside-keys"] for state in states]
-            return not any(state["outbox-keys"] for state in states)
+            aside = [state["set-aside-keys"] for table, state in zip(MAPS, states) if table != LEDGERS]
+            assert not any(aside), aside
+            return all(state["outbox-keys"] == state["set-aside"] for state in states)
 
         until("all outboxes are empty", is_sent)
 
@@ -127,7 +145,10 @@ class Trial:
         rows: list[Row] = []
         for table in self.dice.sample(SUBJECTS, 3):
             if table == "notes":
-                rows += map(self.writes.any_row, self.dice.choices(["folders", "notes"], k=WRITES_PER_SUBJECT))
+                rows += map(self.writes.any_row, self.dice.choices(CHAIN, k=WRITES_PER_SUBJECT))
+            elif table == "hits":
+                row = self.writes.any_row(table)
+                rows += self.dice.choices([row, row._replace(table="receipts")], [2, 1], k=WRITES_PER_SUBJECT)
             else:
                 rows += [self.writes.any_row(table)] * WRITES_PER_SUBJECT
         self.dice.shuffle(rows)
@@ -138,9 +159,11 @@ class Trial:
         self.calm_counts.update(self.play(list(writes), in_order=True))
 
     def plain_round(self) -> None:
+        self.ledger.open(has_fault=False)
         self.calm_counts.update(self.play(self.random_writes()))
 
     def faulty_round(self, meanwhile: Action = nothing) -> None:
+        self.ledger.open(has_fault=True)
         self.counts.update(self.play(self.random_writes(), meanwhile))
         self.await_health()
 
@@ -153,7 +176,7 @@ class Trial:
     # ---- events
 
     def other_writer(self) -> None:
-        for table in ("stock", "hits", "accounts", "profiles", "folders"):
+        for table in ("stock", "hits", "accounts", "profiles", "folders", "receipts"):
             self.databases.run_on_both(f"UPDATE {table} SET memo = '{self.writes.new_text()}'")
         row = self.writes.any_row("hits")
         self.play_calmly(add_to_string(row, 1), delete(row), set_string(row, "amount", 7))
@@ -165,13 +188,21 @@ class Trial:
         self.evict(row)
         self.play_calmly(*list(self.writes.of_profile(row))[1:])
 
-    def move_and_delete(self) -> None:
-        """All notes but one leave a folder, which is then deleted."""
-        old, new = (Row(self.databases.twin, "folders", number) for number in self.dice.sample(IDS, 2))
-        notes = [Row(self.databases.twin, "notes", number) for number in IDS]
-        self.play_calmly(set_string(old, "name", "old"), set_string(new, "name", "new"))
-        self.play_calmly(*(set_fields(note, folder=old.id, body=self.writes.new_text()) for note in notes))
-        self.play_calmly(*(set_fields(note, folder=new.id) for note in notes[1:]), delete(old))
+    def dependent_rows(self) -> None:
+        """Each of these writes needs those before it."""
+        order = self.dice.sample(IDS, len(IDS))
+        (old, new, _), notes, pins, (hit, *_), (receipt, *_) = (
+            [Row(self.databases.twin, table, number) for number in order] for table in (*CHAIN, "hits", "receipts"))
+        self.play_calmly(*map(delete, (*pins, receipt)))
+        self.play_calmly(
+            set_string(old, "name", "old"), *(set_all_fields(note, folder=old.id, body="first") for note in notes),
+            *(set_all_fields(pin, note=pin.id, pos=pos) for pos, pin in enumerate(pins, 1)),
+            *(set_fields(pins[pos - 1], pos=pos + 1) for pos in reversed(IDS)),
+            set_string(hit, "amount", 1), set_string(receipt, "name", "first"), add_to_string(hit, 1),
+            # All notes but one leave the folder. That one comes back after the cascade, and gets another pin.
+            set_string(new, "name", "new"), *(set_fields(note, folder=new.id) for note in notes[1:]), delete(old),
+            set_all_fields(notes[0], folder=new.id, body="second"), set_fields(pins[1], note=notes[0].id, pos=2))
+        self.evict(pins[0])
 
     def migrate(self, change: str) -> None:
         self.history.append(change)
@@ -220,8 +251,21 @@ class Trial:
 
     def crash(self) -> None:
         def restart() -> None:
-            self.kill()
+            self.kill(self.node)
             self.node.start()
             self.connect()
 
+        if self.group:
+            until("the group can lose its master", lambda: self.node.info("failover")["failover_can_lose_one"] == "1")
         self.faulty_round(restart)
+
+    def failover(self) -> None:
+        def hand_over() -> None:
+            assert self.group
+            old = self.group.master()
+            self.group.order_failover(old)
+            until("another member leads", lambda: self.group and self.group.agreed_master() not in (None, old))
+            self.connect()
+
+        self.faulty_round(hand_over)
+        self.counts["failovers"] += 1

@@ -14,6 +14,7 @@ from tests.harness.resp import as_text
 from .databases import IDS, Databases, Session, literal, parse_document
 from .sessions import Refused
 
+DEFAULTS = {"balance": "20", "quota": "100"}  # of the counters of `accounts`
 LONG_NUMBERS = '{"n": 1, "wei": 123456789012345678901, "rate": 0.1234567890123456789}'
 
 
@@ -46,7 +47,9 @@ class Row(NamedTuple):
             self.twin.run(f"INSERT INTO {self.table} (id, {', '.join(cells)}) VALUES ({self.id}, {values})")
 
     def add(self, column: str, step: int) -> str:
-        total = str(int(self.get(column) or 0) + step)
+        """A new row counts from the column's default."""
+        old = self.get(column) if self.exists() else DEFAULTS.get(column.rstrip("0123456789"))
+        total = str(int(old or 0) + step)
         self.save({column: total})
         return total
 
@@ -67,6 +70,7 @@ class Write:
     run_on_twin: Callable[[], str | None]
     # Whether the manual lets Cobnut refuse it in the twin's present state, although SQL would not.
     may_be_refused: Callable[[], bool] = lambda: False
+    is_whole: bool = False  # it sets all fields of a hash
 
     @property
     def name(self) -> object:
@@ -83,6 +87,10 @@ def set_string(row: Row, column: str, value: object) -> Write:
 def set_fields(row: Row, **fields: object) -> Write:
     return Write(row, [("HSET", row.key, *itertools.chain(*fields.items()))],
                  lambda: row.save({name: literal(value) for name, value in fields.items()}))
+
+
+def set_all_fields(row: Row, **fields: object) -> Write:
+    return dataclasses.replace(set_fields(row, **fields), is_whole=True)
 
 
 def add_to_string(row: Row, step: int) -> Write:
@@ -102,6 +110,15 @@ def after_delete(write: Write) -> Write:
     return dataclasses.replace(write, commands=[("DEL", write.row.key), *write.commands])
 
 
+def as_one(row: Row, writes: list[Write]) -> Write:
+    def run_all() -> None:
+        for write in writes:
+            write.run_on_twin()
+
+    return Write(row, [words for write in writes for words in write.commands], run_all,
+                 lambda: any(write.may_be_refused() for write in writes))
+
+
 def unless_deleted(write: Write) -> Write:
     """The write builds on a row that somebody else may have deleted since its load."""
     return dataclasses.replace(write, may_be_refused=lambda: not write.row.exists())
@@ -118,7 +135,8 @@ class Writes:
 
     def any_write(self, row: Row) -> Write:
         choices = {"stock": self.of_counter, "hits": self.of_counter, "accounts": self.of_account,
-                   "profiles": self.of_profile, "folders": self.of_folder, "notes": self.of_note}[row.table](row)
+                   "profiles": self.of_profile, "folders": self.of_name, "notes": self.of_note, "pins": self.of_pin,
+                   "receipts": self.of_name}[row.table](row)
         return self.dice.choices([delete(row), *choices], [1, *choices.values()])[0]
 
     def new_text(self) -> str:
@@ -166,12 +184,17 @@ class Writes:
                 Write(row, [("JSON.NUMINCRBY", row.key, path, number)], add, has_long_numbers): 3,
                 Write(row, [("JSON.DEL", row.key, path)], remove, has_long_numbers): 3}
 
-    def of_folder(self, row: Row) -> dict[Write, int]:
+    def of_name(self, row: Row) -> dict[Write, int]:
         overwrite = set_string(row, "name", self.new_text())
         return {overwrite: 2, after_delete(overwrite): 1}
 
     def of_note(self, row: Row) -> dict[Write, int]:
         folder = self.dice.choice(IDS)
-        return {set_fields(row, folder=folder, body=self.new_text()): 4,
+        return {set_all_fields(row, folder=folder, body=self.new_text()): 4,
                 unless_deleted(set_fields(row, folder=folder)): 3,
                 unless_deleted(set_fields(row, body=self.new_text())): 2}
+
+    def of_pin(self, row: Row) -> dict[Write, int]:
+        note, pos = self.dice.choice(IDS), self.dice.randint(1, len(IDS) + 1)
+        return {set_all_fields(row, note=note, pos=pos): 4, unless_deleted(set_fields(row, note=note)): 1,
+                unless_deleted(set_fields(row, pos=pos)): 4}

@@ -3,6 +3,7 @@
 #include "store_drivers/sql/mysql/connection.h"
 
 #include <fcntl.h>
+#include <mysqld_error.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -98,7 +99,10 @@ Failure MysqlConnection::note_error(MYSQL_STMT* statement) {
                ? MysqlError{mysql_stmt_errno(statement), mysql_stmt_sqlstate(statement),
                             mysql_stmt_error(statement)}
                : MysqlError{mysql_errno(get()), mysql_sqlstate(get()), mysql_error(get())};
-  if (!is_overdue_) return error_.failure();
+  Failure failure = error_.failure();
+  if (error_.number == ER_LOCK_WAIT_TIMEOUT && table_wait_ms_ > 0)
+    failure.extent = Failure::kRequest;
+  if (!is_overdue_) return failure;
   return unavailable("the database has not answered within " + to_text(settings_.timeout_ms) +
                      " ms");
 }
@@ -221,17 +225,19 @@ void MysqlConnection::swap_session(std::unique_ptr<DatabaseSession>& other) {
 }
 
 // MySQL can limit only a SELECT, and the wait for a table.
-MaybeFailure MysqlConnection::limit_statements() {
+MaybeFailure MysqlConnection::limit_statements(int table_wait_ms) {
   const int ms = settings_.timeout_ms;
-  if (statement_limit_ms_ == ms) return {};
+  if (statement_limit_ms_ == ms && table_wait_ms_ == table_wait_ms) return {};
+  const int wait_seconds = ((table_wait_ms > 0 ? table_wait_ms : ms) + 999) / 1000;
   const std::string limits =
       mariadb_connection(get())
           ? "max_statement_time = " + to_text(ms) +
                 " / 1000, idle_transaction_timeout = " + to_text(ms / 1000 + 2)
           : "max_execution_time = " + to_text(ms);
-  if (auto failure = query("SET " + limits + ", lock_wait_timeout = " + to_text((ms + 999) / 1000)))
+  if (auto failure = query("SET " + limits + ", lock_wait_timeout = " + to_text(wait_seconds)))
     return as_store_wide(*failure);
   statement_limit_ms_ = ms;
+  table_wait_ms_ = table_wait_ms;
   return {};
 }
 
@@ -248,7 +254,7 @@ bool MysqlConnection::is_in_transaction() const {
 void MysqlConnection::close() {
   connection_.reset();
   statements_.clear();
-  statement_limit_ms_ = 0;
+  statement_limit_ms_ = table_wait_ms_ = 0;
   is_overdue_ = false;
 }
 

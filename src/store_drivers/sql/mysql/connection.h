@@ -31,7 +31,7 @@ struct MysqlSession : DatabaseSession {
   MysqlAddress address_;
   std::unordered_map<std::string, Statement> statements_;  // by SQL
   size_t packet_bytes_max_ = 0;
-  int statement_limit_ms_ = 0;
+  int statement_limit_ms_ = 0, table_wait_ms_ = 0;
   MysqlEnvironment environment_;
   // It is destroyed before the statements, which then send nothing.
   std::unique_ptr<MYSQL, decltype(&mysql_close)> connection_{nullptr, mysql_close};
@@ -50,8 +50,8 @@ class MysqlConnection : private MysqlSession {
 
   // When a wait reaches this time of the monotonic clock, the connection breaks.
   void set_deadline(int64_t deadline_ms) { deadline_ms_ = deadline_ms; }
-  // Tells the server the timeout of the settings, if that has changed.
-  MaybeFailure limit_statements();
+  // Tells the server the timeout of the settings, and SharedSession::table_wait_ms.
+  MaybeFailure limit_statements(int table_wait_ms = 0);
   MysqlEnvironment& environment() { return environment_; }
 
   // Runs SQL that contains no data of a client.

@@ -64,7 +64,9 @@ Failure::Cause cause_of_mysql_error(const MysqlError& error) {
 }  // namespace
 
 Failure MysqlError::failure() const {
-  return {cause_of_mysql_error(*this), message + " (error " + to_text(number) + ")"};
+  return {.cause = cause_of_mysql_error(*this),
+          .text = message + " (error " + to_text(number) + ")",
+          .is_violation = sqlstate.starts_with("23")};
 }
 
 Failure MysqlError::failure_of_login() const {

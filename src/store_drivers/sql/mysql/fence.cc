@@ -112,6 +112,14 @@ MaybeFailure MysqlFence::seize(const std::string& lock, const FenceRequest& requ
   return unavailable("the session that holds the name does not end");
 }
 
+// A lock that this session lacks stays as it is. The mark of JOIN serves all names of the session.
+MaybeFailure MysqlFence::release() {
+  return connection_.query("DO RELEASE_LOCK(" + name_ + "), RELEASE_LOCK(" + gate_ +
+                           "), RELEASE_LOCK(CONCAT(" + owner_mark_ +
+                           ", CONNECTION_ID())), RELEASE_LOCK(CONCAT(" + own_mark_ +
+                           ", CONNECTION_ID()))");
+}
+
 std::string MysqlFence::is_held_sql() const {
   return "IS_USED_LOCK(" + held_ + ") = CONNECTION_ID()";
 }

@@ -22,8 +22,9 @@ class MysqlFence {
   MysqlFence(const Settings& settings, MysqlConnection& connection)
       : settings_(settings), connection_(connection) {}
 
-  // After a failure the caller ends the session.
+  // After a failure the caller ends the session, or calls release().
   MaybeFailure take(const FenceRequest& request, Claim& claim, int64_t deadline_ms);
+  MaybeFailure release();
   std::string is_held_sql() const;  // 1 if the session holds the name (Q1)
   bool has_successor() const;
 

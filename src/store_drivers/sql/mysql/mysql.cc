@@ -3,6 +3,7 @@
 #ifdef COBNUT_HAS_MYSQL
 
 #include <mysqld_error.h>
+#include <poll.h>
 
 #include <algorithm>
 
@@ -13,6 +14,8 @@
 
 namespace cobnut::store_drivers {
 namespace {
+
+constexpr int kTableLockPauseMs = 10;
 
 // Columns of the results of SHOW.
 constexpr size_t kShownName = 0, kShownExtra = 5;
@@ -32,13 +35,25 @@ std::string probe_sql(const Settings& settings) {
   return replace_placeholders(sql, "NULL").sql;
 }
 
+struct SharedMysql : SharedSession {
+  explicit SharedMysql(const Settings& settings) : connection(settings) {}
+
+  MysqlConnection connection;
+  bool has_met_duplicate = false;
+};
+
 class Mysql final : public Database {
  public:
-  explicit Mysql(const Settings& settings)
-      : Database(settings),
+  Mysql(const Settings& settings, const std::shared_ptr<SharedMysql>& shared)
+      : Database(settings, *shared),
         probe_sql_(probe_sql(settings)),
-        connection_(settings),
+        shared_(shared),
+        connection_(shared->connection),
         fence_(settings, connection_) {}
+
+  std::unique_ptr<Database> share_session(const Settings& settings) override {
+    return std::make_unique<Mysql>(settings, shared_);
+  }
 
   MaybeFailure open() override { return connection_.open(); }
   bool is_open() override { return connection_.is_open(); }
@@ -48,7 +63,8 @@ class Mysql final : public Database {
   }
   void close() override {
     connection_.close();
-    holds_name_ = is_changing_ = false;
+    may_have_locks_ = false;
+    holds_name_ = session_.is_changing = session_.has_savepoint = false;
     is_outdated_ = true;
   }
 
@@ -96,6 +112,8 @@ class Mysql final : public Database {
 
   MaybeFailure read(SqlCall& call) override {
     if (auto failure = check_session(false)) return failure;
+    if (auto failure = session_.table_wait_ms > 0 ? check_columns() : MaybeFailure())
+      return failure;
     const MaybeFailure failure = run(call);
     if (!failure) return check_after_read();
     // The column's character set lacks a character of the key, which is therefore absent.
@@ -104,30 +122,45 @@ class Mysql final : public Database {
     return is_unknown_key ? check_columns() : blame(*failure, call);
   }
 
+  MaybeFailure enter() override {
+    session_.failed_map = this;
+    shared_->has_met_duplicate = false;
+    const MaybeFailure failure = begin();
+    return failure ? abort(*failure) : failure;
+  }
+
   MaybeFailure change(std::span<SqlCall> calls) override {
-    has_met_duplicate_ = false;
-    if (auto failure = is_changing_ ? MaybeFailure() : begin()) return abort(*failure);
     for (SqlCall& call : calls) {
-      if (auto failure = run(call)) {
-        has_met_duplicate_ = connection_.error().number == ER_DUP_ENTRY;
-        return blame(abort(*failure), call);
-      }
-      if (!connection_.is_in_transaction())
-        return misconfigured(call.sql->purpose + std::string(" must not end the transaction"));
+      if (auto failure = static_cast<Mysql*>(call.map ? call.map : this)->change_one(call))
+        return failure;
     }
     return {};
   }
 
-  bool has_met_duplicate() const override { return has_met_duplicate_; }
+  MaybeFailure set_savepoint() override {
+    session_.has_savepoint = true;
+    const MaybeFailure failure = connection_.query("SAVEPOINT cobnut");
+    return failure ? unavailable(failure->text) : failure;
+  }
+
+  bool has_met_duplicate() const override { return shared_->has_met_duplicate; }
 
   // No constraint is deferred, so a failure does not lie in a row.
   MaybeFailure commit() override { return end_transaction("COMMIT"); }
   MaybeFailure roll_back() override { return end_transaction("ROLLBACK"); }
 
   MaybeFailure take_name(const FenceRequest& request, Claim& claim) override {
-    MaybeFailure failure = fence_.take(request, claim, deadline_ms_);
+    may_have_locks_ = true;
+    MaybeFailure failure = fence_.take(request, claim, session_.deadline_ms);
     holds_name_ = !failure;
     return failure;
+  }
+
+  MaybeFailure release_name() override {
+    holds_name_ = false;
+    connection_.set_deadline(give_up_ms());
+    if (auto failure = roll_back()) return failure;
+    return std::exchange(may_have_locks_, false) ? fence_.release() : MaybeFailure();
   }
 
   bool has_successor() override { return fence_.has_successor(); }
@@ -139,10 +172,22 @@ class Mysql final : public Database {
     });
   }
 
+  MaybeFailure change_one(SqlCall& call) {
+    session_.failed_map = this;
+    const MaybeFailure failure = run(call);
+    shared_->has_met_duplicate = failure && connection_.error().number == ER_DUP_ENTRY;
+    if (failure) return blame(abort(*failure), call);
+    call.has_run = true;
+    if (connection_.is_in_transaction()) return {};
+    return Failure{.cause = Failure::kMisconfigured,
+                   .text = call.sql->purpose + std::string(" must not end the transaction"),
+                   .extent = Failure::kSession};
+  }
+
   // Each request begins here (Q1). An administrator could write to a replica, so we ask for that.
   MaybeFailure check_session(bool writes) {
     connection_.set_deadline(give_up_ms());
-    if (auto failure = connection_.limit_statements()) return failure;
+    if (auto failure = connection_.limit_statements(session_.table_wait_ms)) return failure;
     const bool asks_role = connection_.endpoint().is_chosen_primary() && settings_.table.empty();
     if (!holds_name_ && !writes && !asks_role) return {};
     const std::string is_held = holds_name_ ? fence_.is_held_sql() : "1";
@@ -164,10 +209,20 @@ class Mysql final : public Database {
     return connection_.check(sql.text);
   }
 
-  // Without a table, the probe contains the user's `load`.
+  // Without a table, the probe contains the user's `load`. The shortest wait for a table is a
+  // second, but MariaDB can be told not to wait at all.
   MaybeFailure probe(const char* end) {
     if (auto failure = settings_.table.empty() ? switch_for(true) : MaybeFailure()) return failure;
-    return connection_.query(probe_sql_ + end);
+    if (session_.table_wait_ms == 0 || !connection_.is_mariadb())
+      return connection_.query(probe_sql_ + end);
+    const int64_t end_ms =
+        std::min(monotonic_clock_ms() + session_.table_wait_ms, session_.deadline_ms);
+    for (;; poll(nullptr, 0, kTableLockPauseMs)) {
+      MaybeFailure failure =
+          connection_.query("SET STATEMENT lock_wait_timeout = 0 FOR " + probe_sql_ + end);
+      if (!failure || failure->extent != Failure::kRequest || monotonic_clock_ms() >= end_ms)
+        return failure;
+    }
   }
 
   // Q2. In a transaction, the probe keeps ALTER TABLE waiting until the end.
@@ -191,19 +246,23 @@ class Mysql final : public Database {
   // A transaction that first reads a table and then writes it would deadlock with ALTER TABLE.
   MaybeFailure begin() {
     if (auto failure = check_session(true)) return failure;
-    if (auto failure = connection_.query("START TRANSACTION")) return as_store_wide(*failure);
-    is_changing_ = true;
+    if (auto failure =
+            session_.is_changing ? MaybeFailure() : connection_.query("START TRANSACTION"))
+      return as_store_wide(*failure);
+    session_.is_changing = true;
     const bool writes_table = settings_.save_sql.empty() || settings_.delete_sql.empty();
     return check_columns(writes_table ? kNoRowsForUpdate : kNoRows);
   }
 
   MaybeFailure end_transaction(const char* sql) {
-    is_changing_ = false;
+    session_.is_changing = session_.has_savepoint = false;
     const MaybeFailure failure = connection_.query(sql);
     return failure ? unavailable(failure->text) : failure;
   }
 
   Failure abort(const Failure& failure) {
+    if (failure.is_violation && session_.has_savepoint && !connection_.query("ROLLBACK TO cobnut"))
+      return failure;
     return failure.ends_session() ? failure : roll_back().value_or(failure);
   }
 
@@ -221,7 +280,8 @@ class Mysql final : public Database {
   std::string waits_sql(const Sql& sql) const {
     const TransactionTimeouts& timeouts = settings_.timeouts;
     const bool is_hasty = timeouts.lock_ms < TransactionTimeouts::kUsualLockMs;
-    if (!is_changing_ || !connection_.is_mariadb() || (!is_hasty && timeouts.statement_ms == 0))
+    if (!session_.is_changing || !connection_.is_mariadb() ||
+        (!is_hasty && timeouts.statement_ms == 0))
       return "";
     const std::string verb = to_upper(Bytes(sql.text).substr(
         std::min(sql.text.find_first_not_of(" \t\r\n"), sql.text.size()), 6));
@@ -312,19 +372,20 @@ class Mysql final : public Database {
   }
 
   const std::string probe_sql_;
-  MysqlConnection connection_;
+  const std::shared_ptr<SharedMysql> shared_;
+  MysqlConnection& connection_;
   MysqlFence fence_;
   std::vector<Column> described_;  // without their traits
   bool is_view_ = false;
   bool holds_name_ = false;
-  bool is_changing_ = false;
-  bool has_met_duplicate_ = false;
+  bool may_have_locks_ = false;  // take_name() has run, and nothing has released them
 };
 
 }  // namespace
 
 std::unique_ptr<Driver> make_mysql_driver(const Settings& settings) {
-  return make_sql_driver(settings, std::make_unique<Mysql>(settings));
+  return make_sql_driver(
+      settings, std::make_unique<Mysql>(settings, std::make_shared<SharedMysql>(settings)));
 }
 
 }  // namespace cobnut::store_drivers

@@ -1,0 +1,15 @@
+// Decides whether a change merges into the last step of its key, or begins a new one.
+// src/store/WRITES.md has the rules.
+#pragma once
+
+#include "command_api/changes/effects.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+
+// `change` names only its own parts. `step` has its number, and describes its request.
+// REQUIRES: the key's shard is held.
+void add_outbox_change(Server& server, Store& store, const Key& key, RowChange change,
+                       OutboxStep step, Effects* effects);
+
+}  // namespace cobnut

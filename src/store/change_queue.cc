@@ -1,0 +1,369 @@
+#include "store/change_queue.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace cobnut::store {
+namespace {
+
+constexpr size_t kBatchBytes = 1 << 20;
+constexpr int64_t kOthersPollMs = 20;  // while a step waits for another thread
+
+}  // namespace
+
+// ---- the steps
+
+ChangeQueue::Item ChangeQueue::item_of(const Outbox::Placed& placed, uint32_t shard, bool is_sql) {
+  const auto& [key, entry] = *placed.named;
+  const OutboxStep& step = *placed.step;
+  return {.id = step.id,
+          .order = step.order,
+          .kind = step.kind,
+          .is_held = step.is_held,
+          .is_in_doubt = step.is_in_doubt,
+          .since_ms = step.since_ms,
+          .deleted_ms = step.deleted_ms,
+          .after = step.after,
+          .unit = entry.is_through && is_sql ? unit_of_request(step.request) : step.id,
+          .previous = placed.step == entry.steps.begin() ? 0 : std::prev(placed.step)->id,
+          .shard = shard,
+          .map = entry.map,
+          .bytes = key.size() + step.change->row.bytes(),
+          .is_through = entry.is_through,
+          .is_aside = !entry.set_aside.empty()};
+}
+
+int64_t ChangeQueue::place_of(const Item& item) {
+  const auto order = static_cast<int64_t>(item.order);
+  return item.kind == OutboxStep::Kind::kUnordered ? INT64_MIN + order : order;
+}
+
+void ChangeQueue::add(Item item) {
+  if (const Item* const known = find(item.id)) {
+    if (known->order == item.order) return;
+    remove(item.id);
+  }
+  Item& added = items_.emplace(item.id, std::move(item)).first->second;
+  if (added.is_held || added.is_aside) held_.insert(added.id);
+  if (added.is_aside) return;
+  if (!added.is_through) return void(lanes_[added.lane()].emplace(place_of(added), &added));
+  std::vector<Item*>& request = requests_[added.unit];
+  request.insert(std::ranges::upper_bound(request, added.order, {}, &Item::order), &added);
+}
+
+void ChangeQueue::unlink(const Item& item) {
+  if (!item.is_through) return void(lanes_[item.lane()].erase(place_of(item)));
+  const auto request = requests_.find(item.unit);
+  if (request != requests_.end() && std::erase(request->second, &item) > 0 &&
+      request->second.empty())
+    requests_.erase(request);
+}
+
+void ChangeQueue::remove(uint64_t id) {
+  const Item* const item = find(id);
+  if (item == nullptr) return;
+  unlink(*item);
+  if (!requests_.contains(item->unit)) troubles_.erase(item->unit);
+  held_.erase(id);
+  items_.erase(id);
+}
+
+void ChangeQueue::remove_map(MapNumber map) {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, item] : items_) {
+    if (item.map == map) ids.push_back(id);
+  }
+  for (const uint64_t id : ids) remove(id);
+}
+
+void ChangeQueue::set_aside(uint64_t id) {
+  Item* const item = find(id);
+  if (item == nullptr) return;
+  unlink(*item);
+  troubles_.erase(item->unit);
+  item->is_aside = true;
+  held_.insert(id);
+}
+
+void ChangeQueue::park(const Item& item) {
+  troubles_[item.unit].is_parked = true;
+  if (item.is_through) return;
+  unlink(item);
+  find(item.id)->is_held = true;
+  held_.insert(item.id);
+}
+
+void ChangeQueue::doom(uint64_t unit, const StoreFailure& refusal) {
+  troubles_[unit] = {.is_parked = true, .refusal = refusal, .is_doomed = true};
+}
+
+std::optional<ChangeQueue::Trouble> ChangeQueue::retries_of(uint64_t unit) const {
+  const Trouble* const trouble = find_trouble(unit);
+  return trouble != nullptr && !trouble->is_parked ? std::optional(*trouble) : std::nullopt;
+}
+
+ChangeQueue::Item* ChangeQueue::find(uint64_t id) {
+  const auto found = items_.find(id);
+  return found == items_.end() ? nullptr : &found->second;
+}
+
+const ChangeQueue::Trouble* ChangeQueue::find_trouble(uint64_t unit) const {
+  const auto found = troubles_.find(unit);
+  return found == troubles_.end() ? nullptr : &found->second;
+}
+
+std::vector<ChangeQueue::Item*> ChangeQueue::items_of(uint64_t unit) {
+  if (const auto request = requests_.find(unit); request != requests_.end()) return request->second;
+  Item* const item = find(unit);
+  return item != nullptr && !item->is_aside ? std::vector{item} : std::vector<Item*>();
+}
+
+// ---- write-delay
+
+// True: it has made further steps due.
+bool ChangeQueue::hurry_for(size_t lane, uint64_t order) {
+  bool has_hurried = false;
+  for (size_t other = 0; other < kLanes; other++) {
+    uint64_t& due = maps[other / kLanesOfMap].due;
+    if (!relations.awaited[lane][other] || lanes_[other].empty() || due >= order) continue;
+    due = order;
+    has_hurried = true;
+  }
+  return has_hurried;
+}
+
+// A step that is due ends the delay of the steps that it waits for.
+void ChangeQueue::hurry() {
+  for (const auto& [unit, items] : requests_) {
+    for (const Item* item : items) hurry_for(item->lane(), item->order);
+  }
+  for (bool goes_on = true; std::exchange(goes_on, false);) {
+    for (size_t lane = 0; lane < kLanes; lane++) {
+      const auto after =
+          lanes_[lane].upper_bound(static_cast<int64_t>(maps[lane / kLanesOfMap].due));
+      if (after != lanes_[lane].begin())
+        goes_on |= hurry_for(lane, std::prev(after)->second->order);
+    }
+  }
+}
+
+// A write of its key may yet turn it into a replacement.
+bool ChangeQueue::is_young_delete(const Item& item, int64_t now_ms) {
+  const int64_t due_ms = item.deleted_ms + maps[item.map].delete_delay_ms;
+  const bool deletes = item.kind == OutboxStep::Kind::kDelete || item.has_become_delete;
+  if (!deletes || now_ms >= due_ms) return false;
+  next_ms_ = std::min(next_ms_, due_ms);
+  return true;
+}
+
+// ---- new steps
+
+bool ChangeQueue::waits_for(const Item& later, const Item& earlier) const {
+  return later.previous == earlier.id ||
+         (!earlier.is_through && relations.awaited[later.lane()][earlier.lane()]);
+}
+
+// Whether neither this step nor a later one of its lane can go.
+bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_ms) {
+  const MapState& map = maps[item.map];
+  return !map.is_open || (relations.awaited[item.lane()] & walk.passed).any() ||
+         (!item.is_through && place_of(item) > static_cast<int64_t>(map.due)) ||
+         (!item.has_become_delete && is_young_delete(item, now_ms));
+}
+
+// A step that is not in doubt does not share a batch with one of its key that is. Otherwise each
+// attempt during an outage would close one more step of a hot key.
+bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_ms) {
+  if (is_young_delete(item, now_ms)) return true;
+  if (item.after != nullptr && item.after->is_awaited(now_ms) &&
+      !walk.taken.contains(item.after->number)) {
+    next_ms_ = std::min(next_ms_, now_ms + kOthersPollMs);
+    return true;
+  }
+  const Item* const previous = find(item.previous);
+  if (previous == nullptr || (previous->unit == item.unit && item.is_through)) return false;
+  return !walk.taken.contains(previous->id) || !maps[item.map].is_sql ||
+         (previous->is_in_doubt && !item.is_in_doubt);
+}
+
+// O20: a batch in doubt is sent again. So none of its deletes may destroy what another unit of it
+// writes.
+bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
+  if (item.kind == OutboxStep::Kind::kDelete)
+    return (relations.reached[item.map] & walk.written).any();
+  const Item* const previous = find(item.previous);
+  return previous != nullptr && previous->kind == OutboxStep::Kind::kDelete;
+}
+
+std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t now_ms) {
+  hurry();
+  Walk walk;
+  for (const uint64_t id : held_) {  // No delete can look for the rows of a closed map.
+    const Item& held = items_.at(id);
+    if (!maps[held.map].is_open) walk.passed.set(lane_of(held.map, OutboxStep::Kind::kPlain));
+  }
+  // A request stands at the place of its last step.
+  Lane requests;
+  for (const auto& [unit, items] : requests_)
+    requests.emplace(place_of(*items.back()), items.back());
+  std::vector<std::pair<Lane::iterator, Lane::iterator>> cursors;
+  for (Lane& lane : lanes_) {
+    if (!lane.empty()) cursors.emplace_back(lane.begin(), lane.end());
+  }
+  if (!requests.empty()) cursors.emplace_back(requests.begin(), requests.end());
+
+  std::vector<Item> batch;
+  for (size_t bytes = 0; !cursors.empty() && bytes < kBatchBytes;) {
+    const auto next =
+        std::ranges::min_element(cursors, {}, [](auto& at) { return at.first->first; });
+    Item* const last = next->first->second;
+    const Unit unit = last->is_through ? Unit(requests_.at(last->unit)) : Unit(&last, 1);
+    const auto any_step = [&](auto waits) {
+      return std::ranges::any_of(unit,
+                                 [&](Item* item) { return (this->*waits)(*item, walk, now_ms); });
+    };
+    const bool ends_lane = any_step(&ChangeQueue::holds_up_lane);
+    if (++next->first == next->second || (ends_lane && !last->is_through)) cursors.erase(next);
+    if (ends_lane || troubles_.contains(last->unit) || any_step(&ChangeQueue::waits_in_walk)) {
+      if (!last->is_through) walk.passed.set(last->lane());
+      continue;
+    }
+    const auto begins_batch = [&](const Item* item) { return needs_new_batch(*item, walk); };
+    if (!batch.empty() &&
+        (batch.size() + unit.size() > steps_max || std::ranges::any_of(unit, begins_batch)))
+      break;
+    for (const Item* item : unit) {
+      batch.push_back(*item);
+      walk.taken.insert(item->id);
+      if (item->kind != OutboxStep::Kind::kDelete) walk.written.set(item->map);
+      bytes += item->bytes;
+    }
+  }
+  return batch;
+}
+
+// ---- retries
+
+bool ChangeQueue::has_pending(const Lanes& lanes, int64_t before) const {
+  for (size_t lane = 0; lane < kLanes; lane++) {
+    if (lanes[lane] && !lanes_[lane].empty() && lanes_[lane].begin()->first < before) return true;
+  }
+  return false;
+}
+
+bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
+  const Trouble& trouble = troubles_.at(unit[0]->unit);
+  return std::ranges::none_of(unit, [&](const Item* item) {
+    if (trouble.is_doomed) {
+      const Item* const previous = find(item->previous);
+      return previous != nullptr && previous->unit != item->unit;
+    }
+    return !maps[item->map].is_open || waits_in_walk(*item, {}, now_ms) ||
+           (!trouble.is_parked && has_pending(relations.awaited[item->lane()], place_of(*item)));
+  });
+}
+
+// A refused write is tried again after the changes that were pending then, and again whenever
+// another failed write has been stored since. When none can be, it is doomed.
+bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progress& progress,
+                         int64_t now_ms) {
+  const RetryState& state = trouble.retry_state;
+  if (trouble.is_doomed || trouble.is_under_way) return !trouble.is_under_way;
+  if (!trouble.horizon) {
+    if (now_ms < state.retry_ms) next_ms_ = std::min(next_ms_, state.retry_ms);
+    return now_ms >= state.retry_ms;
+  }
+  next_ms_ = std::min(next_ms_, now_ms + kOthersPollMs);
+  const size_t lane = lane_of(item.map, std::max(item.kind, OutboxStep::Kind::kStructural));
+  hurry_for(lane, *trouble.horizon);
+  return progress.scanned >= *trouble.horizon &&
+         !has_pending(relations.awaited[lane], static_cast<int64_t>(*trouble.horizon) + 1) &&
+         (progress.others_tried >= *trouble.horizon || now_ms >= state.retry_ms);
+}
+
+// Retries change their direction with each failure. So a chain of rows that refer to each other
+// passes in two rounds, whichever way it runs.
+std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress, int64_t now_ms) {
+  std::vector<Item*> best, hopeless;
+  std::tuple<bool, uint32_t, uint64_t> best_rank;
+  uint64_t first_hopeful = UINT64_MAX;  // the first refused write with another try to come
+  for (auto at = troubles_.begin(); at != troubles_.end();) {
+    const auto& [unit, trouble] = *at;
+    std::vector<Item*> items = items_of(unit);
+    at = items.empty() ? troubles_.erase(at) : std::next(at);
+    if (items.empty()) continue;
+    const RetryState& state = trouble.retry_state;
+    const bool is_refused = trouble.horizon && !trouble.is_doomed;
+    const bool has_hope = state.failures < 2 || state.recovered_writes != progress.recovered_writes;
+    if (is_refused && has_hope) first_hopeful = std::min(first_hopeful, items[0]->order);
+    if (!is_due(trouble, *items[0], progress, now_ms) || !is_first(items, now_ms)) continue;
+    if (is_refused && !has_hope) {
+      hopeless.push_back(items[0]);
+      continue;
+    }
+    const uint64_t order = items[0]->order;
+    const std::tuple rank(!trouble.is_doomed, state.failures, state.failures % 2 ? ~order : order);
+    if (!best.empty() && rank >= best_rank) continue;
+    best = std::move(items);
+    best_rank = rank;
+  }
+  for (Item* item : hopeless) {
+    Trouble& trouble = troubles_.at(item->unit);
+    trouble.is_doomed = *trouble.horizon < first_hopeful;
+    if (trouble.is_doomed && best.empty()) best = items_of(item->unit);
+  }
+  std::vector<Item> batch;
+  for (const Item* item : best) batch.push_back(*item);
+  return batch;
+}
+
+// ---- what the writer asks
+
+std::vector<ChangeQueue::Item> ChangeQueue::held_writes(
+    const std::bitset<kMapNumbers>& deleting) const {
+  std::bitset<kMapNumbers> reached;
+  for (MapNumber map = 0; map < kMapNumbers; map++) {
+    if (deleting[map]) reached |= relations.reached[map];
+  }
+  std::vector<Item> writes;
+  for (auto at = held_.begin(); at != held_.end() && reached.any(); ++at) {
+    if (const Item& item = items_.at(*at); reached[item.map]) writes.push_back(item);
+  }
+  return writes;
+}
+
+std::vector<ChangeQueue::Item> ChangeQueue::first_steps() const {
+  std::vector<Item> items;
+  for (const Lane& lane : lanes_) {
+    if (!lane.empty()) items.push_back(*lane.begin()->second);
+  }
+  if (requests_.empty()) return items;
+  for (const Item* item : requests_.begin()->second) items.push_back(*item);
+  return items;
+}
+
+std::array<ChangeQueue::Front, kMapNumbers> ChangeQueue::fronts() const {
+  std::array<Front, kMapNumbers> fronts;
+  // False: the step has failed.
+  const auto note = [&](const Item& item) {
+    Front& front = fronts[item.map];
+    front.since_ms = std::min(front.since_ms, item.since_ms);
+    if (troubles_.contains(item.unit)) return false;
+    front.untried = std::min(front.untried, item.order);
+    return true;
+  };
+  for (const Lane& lane : lanes_) {
+    for (auto at = lane.begin(); at != lane.end() && !note(*at->second);) ++at;
+  }
+  for (const auto& [unit, items] : requests_) {
+    for (const Item* item : items) note(*item);
+  }
+  for (const auto& [unit, trouble] : troubles_) {
+    if (const auto parked = items_.find(unit); trouble.horizon && parked != items_.end())
+      note(parked->second);
+  }
+  return fronts;
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,132 @@
+// The order of a writer's steps, and what becomes of those whose rows have changed.
+#include "store/change_queue.h"
+
+#include <doctest/doctest.h>
+
+#include "store/testing/test_writer.h"
+
+namespace cobnut::store {
+namespace {
+
+struct WritingTree : Writing {
+  WritingTree() : Writing(StoreWrite::kBehind, testing::kHashColumns, true) {}
+};
+
+// How cobnut-store answers a batch of one write whose field y has this value.
+std::string changed_to(const std::string& value) {
+  return "*1\r\n*2\r\n$1\r\ny\r\n$" + std::to_string(value.size()) + "\r\n" + value;
+}
+
+}  // namespace
+
+TEST_CASE_FIXTURE(WritingTree,
+                  "O15: changes of a foreign key keep their places, and others merge") {
+  const auto hset_both = [&](Bytes name, const char* field, const char* x, const char* y) {
+    change(name, {StoreRow::Kind::kHash, {"x", x, "y", y}}, field);
+  };
+  hset_both("m:a", "x", "1", "0");
+  hset_both("m:b", "x", "1", "0");
+  hset_both("m:a", "y", "1", "1");
+  hset_both("m:a", "x", "1", "1");  // It has this value already.
+  hset_both("m:a", "x", "2", "1");
+  hset_both("m:a", "x", "3", "1");
+  hset_both("m:b", "y", "1", "1");
+  send_all();
+  CHECK(database.take_log() == "m:a x 1 y 1, m:b x 1 y 1, m:a x 3");
+}
+
+TEST_CASE_FIXTURE(WritingTree, "O15: a locked row holds up a delete, but no plain write") {
+  hset("m:a", "y", "1");
+  remove("m:b");
+  hset("m:c", "x", "1");
+  hset("m:d", "y", "1");
+  bool is_locked = true;
+  database.on_batch = [&](const std::string& batch) {
+    return is_locked && batch.starts_with("m:a") ? "-LATER locked" : "";
+  };
+  run_until([&] { return server.stores.outbox_keys() == 3; });
+  CHECK(shard_of("m:d").outbox.find("m:d") == nullptr);
+  is_locked = false;
+  database.take_log();
+  send_all();
+  CHECK(database.take_log() == "m:a y 1; m:b, m:c x 1");
+}
+
+TEST_CASE_FIXTURE(WritingTree, "O15: a DEL waits for write-delay, so that a write can replace it") {
+  store.write_delay_ms.store(3'600'000);
+  remove("m:a");
+  hset("m:b", "x", "1");
+  map->retries.store(true);
+  run_rounds();
+  CHECK(database.take_log().empty());
+  hset("m:a", "x", "2");
+  map->due_ms = 0;
+  send_all();
+  CHECK(database.take_log() == "m:b x 1, m:a x 2");
+}
+
+TEST_CASE_FIXTURE(WritingTree,
+                  "O11: a chain of rows passes although each comes before its parent") {
+  constexpr int kRows = 6;
+  int parents = 0;  // The rows below this number are stored.
+  database.on_batch = [&](const std::string& batch) {
+    return batch == "m:" + std::to_string(parents) + " x 1" ? (parents++, "") : "-ERR no parent";
+  };
+  for (const int row : {5, 3, 4, 9, 2, 1, 0}) hset("m:" + std::to_string(row), "x", "1");
+  send_all();
+  CHECK(parents == kRows);
+  CHECK(entry("m:9").set_aside == "no parent");
+  remove("m:0");
+  on_next_batch("");
+  database.take_log();
+  send_all();
+  CHECK(database.take_log() == "[KEEP m:9] m:0");
+}
+
+TEST_CASE_FIXTURE(WritingTree,
+                  "O19: a sum is computed anew, with the increments that came meanwhile") {
+  hset("m:a", "y", "11", "10");
+  hset("m:a", "y", "12", "11");
+  on_next_batch(changed_to("50"), [&] { hset("m:a", "y", "15", "12"); });
+  send_all();
+  CHECK(database.take_log() == "[WAS 10] m:a y 12; [WAS 50] m:a y 52, m:a y 55");
+}
+
+TEST_CASE_FIXTURE(WritingTree, "O19: after an answer was lost, the row tells what has happened") {
+  std::string reply, aside;
+  SUBCASE("it has the old value") {}
+  SUBCASE("it has the new value") { reply = changed_to("11.0"); }
+  SUBCASE("it has another one") { reply = changed_to("50"), aside = kRowHasChanged; }
+  hset("m:a", "y", "11", "10");
+  on_next_batch("-TRYAGAIN away");
+  run_until([&] { return database.batches.load() == 1; });
+  on_next_batch(reply);
+  send_all();
+  const std::string twice = "[WAS 10] m:a y 11; CLAIM; [WAS 10] m:a y 11";
+  CHECK(database.take_log() == twice + (reply.empty() || !aside.empty() ? "" : "; m:a"));
+  CHECK(server.stores.outbox_keys() == (aside.empty() ? 0 : 1));
+  if (!aside.empty()) CHECK(entry("m:a").set_aside == aside);
+}
+
+TEST_CASE_FIXTURE(WritingTree, "a hot counter keeps at most two steps while each answer is lost") {
+  int count = 0;
+  const auto increment = [&] {
+    count++;
+    hset("m:a", "y", std::to_string(count).c_str(), std::to_string(count - 1).c_str());
+  };
+  database.on_batch = [&](const std::string&) { return increment(), "-TRYAGAIN away"; };
+  increment();
+  run_until([&] { return count == 5; });
+  CHECK(entry("m:a").steps.size() == 2);
+}
+
+TEST_CASE_FIXTURE(Started, "the writes that version 0.5.0 has logged go before its deletes") {
+  const std::vector<Bytes> records[] = {{"OUTBOX", "m:a", "PUT", "1", "delete", "-1", "0"},
+                                        {"OUTBOX", "m:b", "PUT", "2", "string", "-1", "0", "x"}};
+  for (const std::vector<Bytes>& argv : records)
+    REQUIRE(apply_outbox_record(server, argv, nullptr));
+  send_all();
+  CHECK(database.take_log() == "CLAIM; m:b x, m:a");
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,91 @@
+#include "store/map_relations.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/store_protocol.h"
+
+namespace cobnut::store {
+namespace {
+
+using Tables = std::vector<std::string>;
+
+bool is_any_table(const Tables& tables) { return tables.size() == 1 && tables[0] == kAnyTable; }
+
+bool have_common_table(const Tables& some, const Tables& others) {
+  if (is_any_table(some) || is_any_table(others)) return !some.empty() && !others.empty();
+  return std::ranges::any_of(
+      some, [&](const std::string& table) { return std::ranges::binary_search(others, table); });
+}
+
+struct CatalogedMap {
+  MapNumber number;
+  Store* store;
+  std::shared_ptr<const TableCatalog> catalog;
+  bool was_opened;
+
+  bool runs_code(OutboxStep::Kind kind) const {
+    return catalog->has_code ||
+           (kind == OutboxStep::Kind::kDelete && is_any_table(catalog->reached));
+  }
+  bool shares_rows_with(const CatalogedMap& other) const {
+    return number != other.number && store->source.strips_prefix &&
+           other.store->source.strips_prefix &&
+           have_common_table(catalog->tables, other.catalog->tables);
+  }
+  bool reaches(const CatalogedMap& other) const {
+    return runs_code(OutboxStep::Kind::kDelete) || shares_rows_with(other) ||
+           have_common_table(other.catalog->tables, catalog->reached);
+  }
+  bool is_related_to(const CatalogedMap& other) const {
+    return reaches(other) || other.reaches(*this) ||
+           have_common_table(other.catalog->tables, catalog->related) ||
+           have_common_table(catalog->tables, other.catalog->related);
+  }
+};
+
+// A map that has never had a session may name no table at all. It holds up only the deletes that
+// could destroy its writes.
+void relate(const CatalogedMap& later, const CatalogedMap& earlier, MapRelations& relations) {
+  using enum OutboxStep::Kind;
+  const bool is_related = later.is_related_to(earlier), shares = later.shares_rows_with(earlier);
+  relations.reached[later.number][earlier.number] = later.reaches(earlier);
+  for (const OutboxStep::Kind own : {kPlain, kStructural, kDelete}) {
+    for (const OutboxStep::Kind its : {kPlain, kStructural, kDelete}) {
+      const bool may_depend = later.runs_code(own) || earlier.runs_code(its) || shares ||
+                              (own != kPlain && its != kPlain && is_related);
+      relations.awaited[lane_of(later.number, own)][lane_of(earlier.number, its)] =
+          (may_depend && earlier.was_opened) || (own == kDelete && later.reaches(earlier));
+    }
+  }
+}
+
+}  // namespace
+
+// The stores that are no SQL have a writer each, and their steps wait for none of another key.
+MapRelations MapRelations::of(const std::array<Store*, kMapNumbers>& stores) {
+  std::vector<CatalogedMap> maps;
+  for (MapNumber map = 0; map < kMapNumbers; map++) {
+    if (stores[map] == nullptr || !stores[map]->source.is_sql()) continue;
+    auto catalog = stores[map]->catalog();
+    maps.push_back({map, stores[map], catalog ? catalog : std::make_shared<const TableCatalog>(),
+                    catalog != nullptr});
+  }
+  MapRelations relations;
+  for (const CatalogedMap& map : maps) {
+    for (const CatalogedMap& other : maps) relate(map, other, relations);
+    const bool is_linked = std::ranges::any_of(maps, [&](const CatalogedMap& other) {
+      return map.shares_rows_with(other) ||
+             have_common_table(map.catalog->tables, other.catalog->related);
+    });
+    map.store->is_linked.store(is_linked || !map.catalog->related.empty());
+    map.store->writes_run_code.store(map.runs_code(OutboxStep::Kind::kStructural));
+    map.store->deletes_run_code.store(map.runs_code(OutboxStep::Kind::kDelete));
+    map.store->cascades.store(relations.reached[map.number].any());
+  }
+  return relations;
+}
+
+}  // namespace cobnut::store

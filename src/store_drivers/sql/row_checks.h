@@ -1,0 +1,16 @@
+// What --check finds in the rows and the indexes of a table.
+#pragma once
+
+#include <span>
+
+#include "store_drivers/sql/database.h"
+
+namespace cobnut::store_drivers {
+
+// `indexes` are the rows of Database::list_unique_indexes().
+bool is_unique_by(const KeyColumns& key, std::span<const Cells> indexes);
+
+// With these mistakes a store runs, but gives wrong answers. A query that fails proves nothing.
+MaybeFailure check_rows(const Settings& settings, const SqlTable& table, Database& database);
+
+}  // namespace cobnut::store_drivers
