@@ -23,6 +23,19 @@ INSERT INTO documents SELECT id, NULL, id FROM folders;
 ANALYZE folders, documents;
 CHECKPOINT;
 """
+# The column `body` is a counter in the first two tables, and the foreign key in the others.
+SHOP = """
+DROP TABLE IF EXISTS lines, orders, products, shops;
+CREATE TABLE shops (id int PRIMARY KEY, body bigint CHECK (body >= 0));
+CREATE TABLE products (id int PRIMARY KEY, body bigint CHECK (body >= 0), shop int REFERENCES shops);
+CREATE TABLE orders (id int PRIMARY KEY, body int REFERENCES products);
+CREATE TABLE lines (id int PRIMARY KEY, body int REFERENCES orders ON DELETE CASCADE);
+INSERT INTO shops VALUES (1, 0);
+INSERT INTO products VALUES (1, 0, 1);
+CHECKPOINT;
+"""
+SHOP_TABLES = ["shops", "products", "orders", "lines"]
+COUNTING = [["INCR", "shops:1"], ["INCR", "products:1"]]
 
 
 def flags_of(database: Postgres, mode: str, *tables: str) -> list[str]:
@@ -38,7 +51,10 @@ def behind_rate(server: Metered, requests: Sequence[Sequence[object]], names: Se
         for first in range(0, len(encoded), REQUESTS_PER_ROUND_TRIP):
             batch = encoded[first:first + REQUESTS_PER_ROUND_TRIP]
             client.socket.sendall(b"".join(batch))
-            assert all(client.file.readline().startswith((b"+", b":")) for _ in batch), "a write has failed"
+            for _ in batch:
+                line = client.file.readline()
+                replies = [client.file.readline() for _ in range(int(line[1:]))] if line.startswith(b"*") else [line]
+                assert all(reply.startswith((b"+", b":")) for reply in replies), f"a write has failed: {replies}"
     until("the outboxes are empty", lambda: not any(stores.facts(server, name)["outbox-keys"] for name in names))
     return len(requests) / (time.perf_counter() - began)
 
@@ -58,6 +74,47 @@ def delete_rates(ours: Kind, database: Postgres, rounds: int, changes: int) -> l
         return rate
 
     return load.medians([True, False], rounds, measure)
+
+
+def check_counters(database: Postgres, count: int) -> None:
+    found = database.sql("SELECT shops.body, products.body FROM shops, products")
+    assert found == [f"{count}|{count}"], f"the counters have not {count} increments: {found}"
+
+
+def counter_rates(ours: Kind, database: Postgres, rounds: int, orders: int) -> list[float]:
+    """Transactions a second, with the counters and without them."""
+    def measure(counts: bool) -> float:
+        database.sql(SHOP)
+        requests = [words for number in range(orders) for words in (
+            ["MULTI"], ["SET", f"orders:{number}", "1"], ["SET", f"lines:{number}", str(number)],
+            *COUNTING * counts, ["EXEC"])]
+        with ours.server(options=flags_of(database, "behind", *SHOP_TABLES)) as server:
+            server.load([("MGET", *(f"{table}:1" for table in SHOP_TABLES))])  # by then the store is connected
+            rate = behind_rate(server, requests, [f"{table}:*" for table in SHOP_TABLES])
+        assert database.sql("SELECT count(*) FROM lines") == [str(orders)], f"the table has not {orders} rows"
+        check_counters(database, orders * counts)
+        return rate * orders / len(requests)
+
+    return load.medians([True, False], rounds, measure)
+
+
+def outage_bytes(ours: Kind, database: Postgres, increments: int) -> tuple[int, int]:
+    """After so many increments of each counter, and after the first."""
+    def outboxes(field: str) -> int:
+        return sum(stores.facts(server, f"{table}:*")[field] for table in SHOP_TABLES)
+
+    database.sql(SHOP)
+    with ours.server(options=flags_of(database, "behind", *SHOP_TABLES)) as server:
+        behind_rate(server, COUNTING, ["shops:*", "products:*"])
+        database.kill()
+        server.load(COUNTING)
+        first = outboxes("outbox-bytes")
+        server.load(COUNTING * (increments - 1))
+        last = outboxes("outbox-bytes")
+        database.start()
+        until("the outboxes are empty", lambda: not outboxes("outbox-keys"))
+    check_counters(database, increments + 1)
+    return last, first
 
 
 def hot_key_rates(ours: Kind, database: Postgres, rounds: int, writes: int) -> list[float]:

@@ -7,6 +7,9 @@ stores_behind   rows a second that write-behind brings into the table, until the
                 one client and one prepared upsert in each transaction
 stores_deletes  changes a second by write-behind in two maps, if every tenth is a delete that cascades to the other
                 table; beside updates in place of the deletes
+stores_counters transactions a second by write-behind, each with an order, its line and two hot counters, in four
+                related tables; beside the same without the counters
+stores_outage   bytes of the outboxes of two hot counters after many increments while the database is away; after one
 stores_hot_key  INCRs a second of 50 clients on one key by write-through, in a table with a check; beside one without
 stores_pipeline SETs a second of one client by write-through, 100 at a time; beside one at a time
 stores_latency  the 99.9th percentile of steady GETs while 50 other clients miss in a store that takes 200 ms; beside
@@ -37,9 +40,9 @@ from ..report import judged
 from . import maps, snapshot, store_writes
 from .maps import NEW_KEYS, READ_KEYS, READS_A_SECOND, VALUE
 
-HIT, MISSES, BEHIND, DELETES, HOT_KEY, PIPELINE, LATENCY, WAITERS = ROW_NAMES = [
-    "stores_hit", "stores_misses", "stores_behind", "stores_deletes", "stores_hot_key", "stores_pipeline",
-    "stores_latency", "stores_waiters"]
+HIT, MISSES, BEHIND, DELETES, COUNTERS, OUTAGE, HOT_KEY, PIPELINE, LATENCY, WAITERS = ROW_NAMES = [
+    "stores_hit", "stores_misses", "stores_behind", "stores_deletes", "stores_counters", "stores_outage",
+    "stores_hot_key", "stores_pipeline", "stores_latency", "stores_waiters"]
 HIT_MUST, MISSES_MUST, BEHIND_MUST = 1.02, 2, 10  # ratios
 LATENCY_MUST = WAITERS_MUST = 1.25  # they must not change; this ratio allows for noise
 WAITING_CLIENTS = 4000
@@ -209,6 +212,12 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, rounds: i
         if wanted(DELETES):
             unjudged_row(f"{DELETES}, write-behind with one delete in ten; with none: changes a second",
                          *store_writes.delete_rates(ours, database, rounds, rows))
+        if wanted(COUNTERS):
+            unjudged_row(f"{COUNTERS}, write-behind with two hot counters; with none: transactions a second",
+                         *store_writes.counter_rates(ours, database, rounds, amount(50_000)))
+        if wanted(OUTAGE):
+            unjudged_row(f"{OUTAGE}, two hot counters after {rows} increments each; after one: bytes",
+                         *store_writes.outage_bytes(ours, database, rows))
         if wanted(HOT_KEY):
             unjudged_row(f"{HOT_KEY}, write-through of one key with a check; without: writes a second",
                          *store_writes.hot_key_rates(ours, database, rounds, amount(5000)))
