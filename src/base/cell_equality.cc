@@ -74,7 +74,9 @@ bool append_canonical_object(simdjson::ondemand::value value, int depth, std::st
     Bytes name;
     simdjson::ondemand::value member;
     if (each.unescaped_key().get(name) || each.value().get(member)) return false;
-    if (!append_canonical(member, depth + 1, members[name] = "")) return false;
+    std::string& text = members[name];
+    text.clear();  // the last member of a name counts
+    if (!append_canonical(member, depth + 1, text)) return false;
   }
   for (const auto& [name, member] : members) out.append(counted_text(name)).append(member);
   return true;

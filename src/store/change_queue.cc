@@ -314,6 +314,7 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress,
     if (trouble.is_doomed && best.empty()) best = items_of(item->unit);
   }
   std::vector<Item> batch;
+  batch.reserve(best.size());
   for (const Item* item : best) batch.push_back(*item);
   return batch;
 }

@@ -338,7 +338,10 @@ StepBatch StoreWriter::collect(std::vector<Item> items, uint64_t role_epoch) {
                   .recovered_writes = server_.stores.recovered_writes.load(),
                   .was_last_pending = server_.stores.unsent_keys() == 1};
   batch.steps.reserve(items.size());
-  for (Item& item : items) batch.steps.push_back({std::move(item), in_force_[item.map]});
+  for (Item& item : items) {
+    MapWriter* const map = in_force_[item.map];
+    batch.steps.push_back({std::move(item), map});
+  }
   if (const ChangeQueue::Trouble* trouble = queue_.find_trouble(batch.steps[0].item.unit)) {
     if (trouble->is_doomed) return settlement_.give_up(batch), StepBatch();
     batch.cut_off_ms = trouble->retry_state.slow_ms;
@@ -400,8 +403,8 @@ void StoreWriter::collect_kept(StepBatch& batch) {
   std::bitset<kMapNumbers> deleting;
   for (const SentStep& sent : batch.steps)
     deleting[sent.item.map] = deleting[sent.item.map] || sent.is_delete();
-  for (Item& item : queue_.held_writes(deleting))
-    batch.kept.push_back({std::move(item), in_force_[item.map]});
+  for (const Item& item : queue_.held_writes(deleting))
+    batch.kept.push_back({item, in_force_[item.map]});
   for_each_step(server_, batch.kept, batch.role_epoch, stops_,
                 [&](SentStep& held, Shard& shard, Effects*) {
                   const Outbox::Placed* const placed = held.find_in(shard);

@@ -225,7 +225,7 @@ class Postgres final : public Database {
     for (; done < calls.size() && replies[done] < shared_->failed_reply; done++)
       take_result(replies[done], calls[done]);
     if (!shared_->failure) return {};
-    const Failure failure = undo(*shared_->failure);
+    Failure failure = undo(*shared_->failure);
     if (done == calls.size()) return failure;
     return static_cast<Postgres*>(calls[done].map ? calls[done].map : this)
         ->explain(failure, calls[done]);
