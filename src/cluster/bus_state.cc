@@ -257,7 +257,8 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
       take_role(bus, sender, message);
       take_extensions(bus, sender, message);
       take_slots(bus, sender, link, message);
-      if (message.type == MessageType::kPong && link == sender.outbound) take_answer(bus, sender);
+      if (message.type == MessageType::kPong && link == sender.outbound)
+        take_answer(bus, sender, message.config_epoch);
       return take_gossip(bus, &sender, message);
     case MessageType::kFail:
       return take_fail_message(bus, sender, message.data);

@@ -43,7 +43,7 @@ std::string GroupWorld::run() {
   counts_.replies += clients_.judge().replies();
   counts_.elections += winners.size();
   counts_.simulated_ms += now_ms();
-  return clients_.judge().verdict().empty() ? verdict_ : clients_.judge().verdict();
+  return verdict();
 }
 
 // The timeouts are long, so only a rival candidate can spoil the election.
@@ -64,7 +64,7 @@ std::string GroupWorld::hand_over_slowly(int64_t slow_save_ms) {
       !takes_writes(kPatienceMs))
     fail("no successor serves");
   if (view(witness).current_epoch != epoch + 1) fail("the handover takes several elections");
-  return clients_.judge().verdict().empty() ? verdict_ : clients_.judge().verdict();
+  return verdict();
 }
 
 // The servers start at different times, and half of the groups form under faults. In some of these
@@ -200,6 +200,10 @@ void GroupWorld::fail(const std::string& why) {
     const GroupView* const group = (*this)[i].process.group.get();
     if (group != nullptr) say(i, why + "\n" + write_nodes_conf(view(i)) + group->waits_for);
   }
+}
+
+std::string GroupWorld::verdict() {
+  return clients_.judge().verdict().empty() ? verdict_ : clients_.judge().verdict();
 }
 
 // The operator gives up all writes that this machine lacks.

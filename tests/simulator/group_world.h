@@ -20,8 +20,8 @@ struct GroupShape {
   static constexpr size_t kSpares = 2;  // machines that can become members later
 
   size_t members;
-  bool has_voter;    // The last member holds no keys.
-  bool is_restored;  // One server has keys before the group forms.
+  bool has_voter = false;    // The last member holds no keys.
+  bool is_restored = false;  // One server has keys before the group forms.
   std::vector<Durability> durabilities;
 
   static GroupShape of(uint64_t seed);
@@ -43,6 +43,9 @@ class GroupWorld : private Network {
   std::string run();
   // The master stops while each save of nodes.conf takes this long. Returns the same.
   std::string hand_over_slowly(int64_t slow_save_ms);
+  // These two need five members with data. Random faults meet them in one of 50,000 runs.
+  std::string remove_cut_off_master();
+  std::string let_member_miss_term();
 
  private:
   static constexpr int64_t kTimeoutMs = 1000;
@@ -59,6 +62,7 @@ class GroupWorld : private Network {
   bool takes_writes(int64_t limit_ms);
   bool comes_to_rest();
   void fail(const std::string& why);
+  std::string verdict();
   bool has_failed() { return !verdict_.empty() || !clients_.judge().verdict().empty(); }
   void forget_writes_after(size_t survivor);
 

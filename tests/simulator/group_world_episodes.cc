@@ -73,6 +73,46 @@ void GroupWorld::cut_off_one_replica() {
     fail("one cut link disturbs a master that most members hear");
 }
 
+// The master hears the others for a little longer than they hear it, so they have vouched for it
+// after its lease ran out. Later it reaches all but its successor, and they have forgotten it.
+std::string GroupWorld::remove_cut_off_master() {
+  form();
+  if (!comes_to_rest()) return verdict();
+  const size_t leader = *master();
+  std::erase(listed_, leader);
+  for (const size_t member : listed_) cut(leader, member, 8 * kTimeoutMs);
+  pass(kTimeoutMs * 9 / 10);
+  for (const size_t member : listed_) {
+    cut(member, leader, 7 * kTimeoutMs);
+    set_peers(member);
+  }
+  if (!pass_until([this] { return is_at_rest(); }, 6 * kTimeoutMs)) fail("the master stays in");
+  if (has_failed()) return verdict();
+  cut_between(leader, *master(), 14 * kTimeoutMs, Port::kBoth);
+  pass(12 * kTimeoutMs);
+  return verdict();
+}
+
+// While one member is cut off, a newcomer becomes the master and dies. Another member dies too, so
+// the election needs the vote of the one that was away.
+std::string GroupWorld::let_member_miss_term() {
+  form();
+  if (!comes_to_rest()) return verdict();
+  std::vector<size_t> replicas = listed_;
+  std::erase(replicas, *master());
+  const size_t absent = replicas[0], newcomer = replicas[1], victim = replicas[2];
+  for (const size_t member : listed_) cut_between(absent, member, 12 * kTimeoutMs, Port::kBoth);
+  lose_disk(newcomer, 0);
+  pass(8 * kTimeoutMs);
+  administer(master().value_or(victim),
+             admin_request::HandOver{(*this)[newcomer].ip, (*this)[newcomer].settings.port});
+  if (!pass_until([&] { return master() == newcomer; }, 2 * kTimeoutMs)) fail("no handover");
+  pass(kTimeoutMs);
+  for (const size_t member : {newcomer, victim}) end_process(member, Death::kCrash, kForever);
+  if (!takes_writes(15 * kTimeoutMs)) fail("the majority does not serve");
+  return verdict();
+}
+
 // The operator adds, removes or exchanges members, and sets the option at one server after the
 // other.
 void GroupWorld::change_members() {
@@ -86,7 +126,12 @@ void GroupWorld::change_members() {
     counts_.additions++;
   }
   while (listed_.size() > kFailoverPeersMin && chance(2)) {
-    listed_.erase(listed_.begin() + random_below(std::min(listed_.size(), concerned.size() - 1)));
+    const auto leaver =
+        listed_.begin() + random_below(std::min(listed_.size(), concerned.size() - 1));
+    // New servers that list only each other would form a group of their own.
+    const auto is_old = [this](size_t member) { return !(*this)[member].id.empty(); };
+    if (is_old(*leaver) && std::ranges::count_if(listed_, is_old) == 1) break;
+    listed_.erase(leaver);
     counts_.removals++;
   }
   // The group changes only if a member that can lead gets the new option.

@@ -34,8 +34,22 @@ TEST_CASE("failover group: no reply lacks an acknowledged write, and it recovers
     CHECK(count > 0);
 }
 
+void run_five_members(std::string (GroupWorld::*story)()) {
+  GroupCounts counts;
+  for (uint64_t seed = 1; seed <= (kHasFewSlots ? 60 : 1); seed++) {
+    CAPTURE(seed);
+    GroupWorld world({.members = 5, .durabilities = {Durability::kAlways}}, seed, Safeguard::kNone,
+                     counts);
+    CHECK((world.*story)() == "");
+  }
+}
+
 TEST_CASE("failover group: a master that was removed while it was cut off gets no lease again") {
-  if (kHasFewSlots) run_groups(7809, 1);
+  run_five_members(&GroupWorld::remove_cut_off_master);
+}
+
+TEST_CASE("failover group: a member that has missed a whole term helps to replace its master") {
+  run_five_members(&GroupWorld::let_member_miss_term);
 }
 
 TEST_CASE("failover group: a handover takes one election, even with slow disks") {

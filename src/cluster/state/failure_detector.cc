@@ -84,9 +84,14 @@ void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
   mark_failed(bus, *node);
 }
 
-void take_answer(BusContext& bus, Node& node) {
-  if (&node == bus.myself().master && node.ping_ms != kNever) report_answer_of_master(bus, node);
-  node.answered_ping_ms = std::max(node.answered_ping_ms, node.ping_ms);
+// A member that has forgotten a replaced master still answers its pings, but sends it no UPDATE. Such
+// an answer must not count towards the lease.
+void take_answer(BusContext& bus, Node& node, uint64_t master_epoch) {
+  const Node& myself = bus.myself();
+  const bool shows_successor =
+      bus.is_failover_group() && myself.is_master() && master_epoch > myself.config_epoch;
+  if (&node == myself.master && node.ping_ms != kNever) report_answer_of_master(bus, node);
+  if (!shows_successor) node.answered_ping_ms = std::max(node.answered_ping_ms, node.ping_ms);
   node.awaited_ms = node.ping_ms = kNever;
   node.pong_ms = bus.now_ms;
   if (!node.is_failing()) return;

@@ -159,6 +159,20 @@ void resolve_collision(BusContext& bus, const Node& sender) {
   bus.changed();
 }
 
+void send_update(BusContext& bus, LinkId link, const Node& owner) {
+  const std::string data =
+      write_update({owner.config_epoch, owner.id.bytes(), bus.slots.claim_of(owner)});
+  send(bus, link, own_message(bus, MessageType::kUpdate, data));
+}
+
+// A member that has missed a whole term may follow a former master, and then claims no slots. If the
+// master of that term is dead, only the other members can tell it, and they need its vote.
+void name_latest_master(BusContext& bus, const Node& sender, LinkId link, uint64_t known_epoch) {
+  const Node* const owner = bus.slots.owner(0);
+  if (owner != nullptr && owner != &sender && owner->config_epoch > known_epoch)
+    send_update(bus, link, *owner);
+}
+
 }  // namespace
 
 void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
@@ -193,6 +207,7 @@ void take_slots(BusContext& bus, Node& sender, LinkId link, const BusMessage& me
     take_claim(bus, sender, message.config_epoch, message.slots);
     resolve_collision(bus, sender);
   }
+  if (bus.is_failover_group()) return name_latest_master(bus, sender, link, message.config_epoch);
   if (!bus.slots.agrees(sender.head(), message.slots)) correct_claim(bus, sender, link, message);
 }
 
@@ -223,12 +238,8 @@ bool correct_claim(BusContext& bus, const Node& sender, LinkId link, const BusMe
         !bus.slots.is_released(slot))
       add_node_once(owners, owner);
   });
-  for (const Node* owner : owners) {
-    if (owner == &sender) continue;
-    const std::string data =
-        write_update({owner->config_epoch, owner->id.bytes(), bus.slots.claim_of(*owner)});
-    send(bus, link, own_message(bus, MessageType::kUpdate, data));
-  }
+  for (const Node* owner : owners)
+    if (owner != &sender) send_update(bus, link, *owner);
   return !owners.empty();
 }
 
