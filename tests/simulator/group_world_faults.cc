@@ -61,13 +61,20 @@ bool GroupWorld::bears_loss_of_id(size_t victim) {
   const auto is_lost = [&](const NodeId& id) {
     return machine_with(id).value_or(victim) == victim;
   };
+  const auto keeps_majority = [&](const NodeIds& list) {
+    return 2 * static_cast<size_t>(std::ranges::count_if(list, is_lost)) < list.size();
+  };
   for (size_t i = 0; i < size(); i++) {
     Result<ClusterView> table = (*this)[i].is_alive() ? view(i) : read_nodes_conf((*this)[i].disk);
     if (!table.ok()) continue;
-    const MembershipRecord membership = read_membership(table->failover).value();
-    for (const NodeIds& list : membership.members.lists)
-      if (2 * static_cast<size_t>(std::ranges::count_if(list, is_lost)) >= list.size())
-        return false;
+    if (!std::ranges::all_of(read_membership(table->failover).value().members.lists,
+                             keeps_majority))
+      return false;
+    // A copy that lags is elected by the lists of its own roster.
+    const Roster* const roster = (*this)[i].copy->newest().roster.get();
+    if (roster != nullptr &&
+        !std::ranges::all_of(roster->lists, keeps_majority, &CopyList::witnesses))
+      return false;
   }
   return true;
 }
