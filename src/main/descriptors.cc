@@ -36,7 +36,7 @@ rlim_t raise_descriptor_limit(rlim_t needed) {
 }  // namespace
 
 int64_t room_for_clients(const Options& options, size_t threads) {
-  const rlim_t watches = options.has_bus() ? threads : 0;             // io/socket_watch.h
+  const rlim_t watches = threads;                                     // io/socket_watch.h
   const rlim_t of_tier = options.tier_dir.empty() ? 0 : 1 + threads;  // its file, and eventfds
   const rlim_t own = of_tier + kDescriptorsOfProcess + kDescriptorsForFiles +
                      descriptors_per_loop() * threads + watches;

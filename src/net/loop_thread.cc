@@ -51,7 +51,7 @@ Status LoopThread::start() {
 }
 
 void LoopThread::run() {
-  if (server_.cluster.has_bus()) backups_.open(loop_);
+  replica_acks_.open(loop_);
   loop_.run();
 }
 
@@ -305,7 +305,7 @@ void LoopThread::finish_stop() {
   if (first_ != nullptr || connections() != 0 || !executor_.deferred().empty()) return;
   drained_.store(true);
   if (!ends_ || executor_.has_work()) return;
-  backups_.close();
+  replica_acks_.close();
   cold_answers_.close();
   loop_.stop();
 }

@@ -115,8 +115,8 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   BackgroundWork background_;
   MetadataWatch metadata_;
   WorkWatch work_watch_;
-  SocketWatch backups_{[this] { read_acks(); }};  // open only in a cluster
-  std::optional<LoopReads> cold_;                 // only with a tier
+  SocketWatch replica_acks_{[this] { read_acks(); }};
+  std::optional<LoopReads> cold_;  // only with a tier
   ReadableWatch cold_answers_{[this] { reap_reads(); }};
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;

@@ -46,6 +46,7 @@ Replicator::Replicator(Server& server, aof::ChangeFeed& feed, DumpSaver& saver)
 Replicator::~Replicator() {
   end();
   discard_all();
+  inline_sender_.discard_all();
 }
 
 // ---- main thread
@@ -114,8 +115,9 @@ bool Replicator::before_poll() {
       link_ == nullptr && !next_role_ && !with_final_offset_ && !ends_ && sender_.may_lend();
   if (!prepare_sleep()) return false;
   // With appendfsync always, each sync of the disk wakes this thread anyway.
-  if (lends && server_.backups.gates_replies.load() && !server_.aof.gates_replies.load())
-    sender_.acks().begin_if_due();
+  const bool awaits_acks =
+      server_.backups.gates_replies.load() || sender_.ack_requests().are_frequent();
+  if (lends && awaits_acks && !server_.aof.gates_replies.load()) sender_.acks().begin_if_due();
   return inline_sender_.sleep(lends);
 }
 

@@ -168,6 +168,7 @@ class Replicator final : public Replication,
   void report_copies(uint64_t gate);
   void pass_reports();
   void wake_waiting();
+  void wake_if_met(const Wanted& wanted);
   void end_wait(ClientInfo& client);
   void publish_stats();
   bool pause_writes(const std::function<bool()>& may_wait);

@@ -88,7 +88,7 @@ void Replicator::pass_reports() {
 void Replicator::read_acks() {
   const auto read = [this] {
     if (server_.replication.is_replica.load() || !sender_.acks().try_read()) return false;
-    pass_reports();
+    if (backup_hooks_ != nullptr) pass_reports();
     return true;
   };
   if (inline_sender_.borrow(read)) return;

@@ -36,17 +36,17 @@ size_t Replicator::count_with(uint64_t position, bool on_disk) const {
       [&](const ReplicaStats& replica) { return has(replica, position, on_disk); }));
 }
 
+// WAITAOF always asks anew, because a replica's disk may have caught up since the last request.
 void Replicator::await(Wanted wanted) {
+  const bool is_asked = sender_.ack_requests().note_wait(wanted.position) && !wanted.on_disk;
+  wanted.since_ms = monotonic_clock_ms();
   {
     const MutexLock lock(mutex_);
     std::erase_if(wanted_, [&](const Wanted& other) { return other.client == wanted.client; });
-    wanted.since_ms = monotonic_clock_ms();
-    wanted_.push_back(std::move(wanted));
+    wanted_.push_back(wanted);
   }
-  post_call([this] {
-    sender_.ask_for_acks();
-    acknowledged();  // the ACK may have arrived before the client was in the list
-  });
+  wake_if_met(wanted);  // The ACK may have arrived before the client was in the list.
+  if (!is_asked) inline_sender_.post_call([this] { sender_.ack_requests().schedule(); });
 }
 
 // A client is in the list from before it is blocked until after it was woken.
@@ -60,13 +60,14 @@ void Replicator::wake_waiting() {
     });
     wanted = wanted_;
   }
-  for (const Wanted& each : wanted) {
-    if (count_with(each.position, each.on_disk) < each.replicas) continue;
-    if (each.on_disk)
-      server_.positions_moved();  // WAITAOF also waits for this server's own disk
-    else
-      each.client->loop->post_call([this, client = each.client] { end_wait(*client); });
-  }
+  for (const Wanted& each : wanted) wake_if_met(each);
+}
+
+void Replicator::wake_if_met(const Wanted& wanted) {
+  if (count_with(wanted.position, wanted.on_disk) < wanted.replicas) return;
+  if (wanted.on_disk)
+    return server_.positions_moved();  // WAITAOF also waits for this server's disk.
+  wanted.client->loop->post_call([this, client = wanted.client] { end_wait(*client); });
 }
 
 // Runs on the client's loop. Only that knows whether the client still waits for the same thing: it
@@ -98,7 +99,7 @@ void Replicator::await_replicas(int64_t most_ms, const std::function<bool()>& go
   post_call([this, last] {
     sender_.read_changes();
     publish_stats();
-    if (!have_all(last)) sender_.ask_for_acks();
+    if (!have_all(last)) sender_.ack_requests().schedule();
   });
   while (paused && !have_all(last) && may_wait()) std::this_thread::sleep_for(kPoll);
   stops_at_ms_.store(0);

@@ -1,4 +1,4 @@
-// Chooses the thread that reads the acknowledgements of backups (synchronous replicas). Usually the
+// Chooses the thread that reads the acknowledgements that replies wait for, with backups or in WAIT. Usually the
 // replication thread reads them, and then wakes the event loops whose replies wait. While a single
 // loop sends all changes (inline_sender.h), that loop polls the replicas' sockets instead. This is
 // called a "watch". With it, an acknowledgement wakes only one thread.

@@ -24,6 +24,7 @@ constexpr size_t kLightReplicasMax = 3;
 // Commands are at most so many times as long as their records. They must fit into the last block of
 // the backlog.
 constexpr uint64_t kGrowthMax = 8;
+constexpr uint64_t kAckRequestBytes = 37;  // REPLCONF GETACK * in RESP
 
 uint64_t role_epoch_of(const Server& server) { return server.replication.role_epoch.load(); }
 
@@ -103,7 +104,7 @@ void ChangeSender::read_changes() {
   const std::vector<aof::Chunk> chunks = reader_.take();
   close_killed();  // they get no change that was made after CLIENT KILL
   convert_all(chunks);
-  if (std::exchange(asks_, false) && counts_) converter_.add_of_link({"REPLCONF", "GETACK", "*"});
+  request_acks(before);
   const bool owes_send = std::exchange(owes_send_, false);
   if (show_durable() || backlog_.end() != before || owes_send) replicas_.send();
   if (!chunks.empty()) {
@@ -115,19 +116,21 @@ void ChangeSender::read_changes() {
 }
 
 bool ChangeSender::may_lend() const {
-  return converts_ && counts_ && !syncing_ && !asks_ &&
+  return converts_ && counts_ && !syncing_ && !ack_requests_.is_scheduled() &&
          replicas_.links().size() <= kLightReplicasMax && replicas_.are_caught_up();
 }
 
 bool ChangeSender::is_traffic_light() const {
   const uint64_t bytes = reader_.waiting();
-  return traffic_.is_light(bytes, monotonic_clock_us()) && backlog_.room() >= kGrowthMax * bytes;
+  return traffic_.is_light(bytes, monotonic_clock_us()) &&
+         backlog_.room() >= kGrowthMax * bytes + kAckRequestBytes;
 }
 
 bool ChangeSender::try_read_changes() {
-  const uint64_t position_before = position_;
+  const uint64_t before = backlog_.end(), position_before = position_;
   const int64_t began_us = monotonic_clock_us();
   convert_all(reader_.take());
+  request_acks(before);
   show_durable();
   const auto is_killed = [](const auto& entry) { return entry.second->is_killed(); };
   owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send();
@@ -143,6 +146,11 @@ void ChangeSender::convert_all(const std::vector<aof::Chunk>& chunks) {
   reader_.release(chunks.back().end);
   parts_.feed.end_pause(reader_);
   note_mark();
+}
+
+void ChangeSender::request_acks(uint64_t offset_before) {
+  if (ack_requests_.take(position_, backlog_.end() != offset_before) && counts_)
+    converter_.add_of_link({"REPLCONF", "GETACK", "*"});
 }
 
 // If there are too many marks, every other one goes. So the old ones are still there for a replica

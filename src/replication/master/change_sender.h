@@ -30,6 +30,7 @@
 #include "persist/change_feed.h"
 #include "persist/snapshot/dump_saver.h"
 #include "replication/listed_peer.h"
+#include "replication/master/ack_requests.h"
 #include "replication/master/ack_watch.h"
 #include "replication/master/backlog.h"
 #include "replication/master/converter.h"
@@ -82,11 +83,10 @@ class ChangeSender final : private Replicas::Host {
   // if the replication thread must finish the work.
   bool try_read_changes();
   AckWatch& acks() { return acks_; }
+  AckRequests& ack_requests() { return ack_requests_; }
   // Sends a command that has no record in the change feed, such as PUBLISH. It follows all earlier
   // changes in the stream.
   void send(std::span<const Bytes> argv);
-  // Schedules a REPLCONF GETACK. One serves all clients in WAIT.
-  void ask_for_acks() { asks_ = true; }
   // Returns whether offset() covers every change made under the current replication id.
   bool counts() const { return counts_; }
   // Keeps recording changes for as long as this server is a master, even without replicas. Any
@@ -153,6 +153,7 @@ class ChangeSender final : private Replicas::Host {
   void drop_begun();
   void convert_all(const std::vector<aof::Chunk>& chunks);
   void convert(aof::Chunk chunk);
+  void request_acks(uint64_t offset_before);
   void note_mark();
   bool show_durable();
   int64_t position_of(uint64_t offset) const;
@@ -175,7 +176,7 @@ class ChangeSender final : private Replicas::Host {
   uint64_t position_ = 0;  // change feed position up to which changes are converted
   std::deque<Mark> marks_;
   uint64_t shown_ = UINT64_MAX;  // offset up to which replicas may read the backlog
-  bool asks_ = false;
+  AckRequests ack_requests_;
   bool owes_send_ = false;  // whether try_read_changes() has left unsent bytes in the backlog
   TrafficMeter traffic_;
   int64_t pinged_ms_ = 0;

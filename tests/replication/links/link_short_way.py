@@ -1,7 +1,7 @@
 """Single small writes, which take the short way on both sides, where they have to leave it."""
 import select
 
-from tests.harness import Client, until
+from tests.harness import Client, resp, until
 from tests.harness.marks import smoke
 
 from .fixture import LinkFixture, Linked
@@ -87,3 +87,38 @@ def test_single_backed_writes(fixture: LinkFixture) -> None:
     count = client.call("GET", "count")
     replica.order("CLUSTER", "FAILOVER")
     until("the replica has taken over", lambda: replica.ask("GET", "count") == count)
+
+
+def test_single_awaited_writes(fixture: LinkFixture) -> None:
+    """Each write has a WAIT, so the sends ask in advance, and one loop reads the acknowledgements."""
+    master = fixture.start("master", "--threads", "2", "--appendonly", "yes")
+    replica = fixture.start("replica", "--appendonly", "yes")
+    replica.follow(master)
+    client, other, reader = fixture.connect(master), fixture.connect(master), fixture.connect(replica)
+
+    def write(*writers: Client) -> None:
+        for _ in range(30):
+            for writer in writers:
+                count, copies = writer.call_all([("INCR", "count"), ("WAIT", 1, 0)])
+                assert (copies, int(reader.call("GET", "count"))) == (1, count)
+
+    def bytes_of_write() -> int:
+        before = master.number("master_repl_offset")
+        assert client.call("SET", "k", "v") == b"OK"
+        until("the write is sent", lambda: master.number("master_repl_offset") > before)
+        return master.number("master_repl_offset") - before
+
+    master.order("CONFIG", "SET", "repl-ping-replica-period", 3600)
+    write(client)
+    write(client, other)
+    write(client)
+    replica.pause()
+    assert client.call_all([("INCR", "count"), ("WAIT", 1, 50)])[1] == 0
+    client.send_requests([("WAIT", 1, 0)])
+    replica.resume()
+    assert client.read() == 1
+    write(client)
+    assert other.call("CLIENT", "KILL", "TYPE", "replica") == 1
+    write(client)
+    assert client.call_all([("INCR", "count"), ("WAITAOF", 1, 1, 0)])[1] == [1, 1]
+    until("writes without WAIT ask no more", lambda: bytes_of_write() == len(resp.encode([b"SET", b"k", b"v"])))

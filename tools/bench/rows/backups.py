@@ -1,6 +1,7 @@
 """What a backup costs: rows of `make bench`. Cobnut has `backup-count 1`; the peer gets WAIT 1 after each SET.
 
 backup_set    a master with one replica: SETs a second and their 99th percentile, with 50 clients and with one
+wait_set      a master with one plain replica: its CPU for a SET and a WAIT 1, with one client and with 16
 backup_alone  three masters: from kill -9 of a master's only replica until that master answers a write again
 """
 import contextlib
@@ -17,11 +18,13 @@ from ..kinds import Kind, Metered
 from ..report import judged
 from ..report.figures import Limits
 from . import cluster
-from .replicas import MASTER_OPTIONS
+from .replicas import MASTER_OPTIONS, synced
 
-SET, ALONE = ROW_NAMES = ["backup_set", "backup_alone"]
+SET, WAIT, ALONE = ROW_NAMES = ["backup_set", "wait_set", "backup_alone"]
 WRITES = {load.CLIENTS: 200_000, 1: 20_000}  # of a round, by the number of clients
 LATENCY_LIMITS = Limits(1.0, 0.80)  # of one client, beside every peer
+WAIT_WRITES = {1: 20_000, 16: 100_000}
+WAIT_LIMITS = Limits(1.0, 0.80)  # beside every peer
 ALONE_SECONDS_MAX = 3
 
 
@@ -44,6 +47,10 @@ def rate_and_ms(master: Metered, program: str, clients: int, writes: int) -> lis
     return [float(rate), int(us) / 1000]
 
 
+def cpu_us_with_wait(master: Metered, program: str, clients: int, writes: int) -> float:
+    return load.cpu_us(master, [program, str(master.port), str(clients), str(writes), "wait"], writes)
+
+
 def failover_seconds(kind: Kind) -> float:
     with backed(kind, 3, cluster.SHORT_TIMEOUT) as (master, _, _, replica):
         return cluster.seconds_until_promoted(master, replica)
@@ -63,8 +70,8 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kin
         amount: Callable[[int], int]) -> None:
     if any(map(wanted, ROW_NAMES)):
         judged.header("a backup, beside WAIT 1")
+    program = os.path.join(os.path.dirname(steady_writes), "backed_writes")
     if wanted(SET):
-        program = os.path.join(os.path.dirname(steady_writes), "backed_writes")
         for clients, writes in WRITES.items():
             with backed(ours, 1) as (one, _), backed(peer, 1) as (other, _):
                 mine, its = load.medians_of_each([one, other], rounds,
@@ -73,6 +80,12 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, peer: Kin
             judged.line(f"{SET}: ms of a SET, 99th percentile", mine[1], its[1], None, None)
             if clients == 1:
                 judged.beside_any(f"{SET}: ms of a SET, mean", 1000 / mine[0], 1000 / its[0], LATENCY_LIMITS)
+    if wanted(WAIT):
+        for clients, writes in WAIT_WRITES.items():
+            with synced(ours, 1, pinned=True) as (one, _), synced(peer, 1, pinned=True) as (other, _):
+                our_us, its_us = load.medians([one, other], rounds,
+                                              lambda master: cpu_us_with_wait(master, program, clients, amount(writes)))
+            judged.beside_any(f"{WAIT}: µs of CPU for a pair, {clients} at a time", our_us, its_us, WAIT_LIMITS)
     if wanted(ALONE) and ours.is_cobnut:
         times = [alone_seconds(ours) for _ in range(rounds)]
         for label, seconds in (("median", statistics.median(times)), (f"the slowest of {rounds}", max(times))):
