@@ -46,6 +46,9 @@ void Replicator::await(Wanted wanted) {
     wanted_.push_back(wanted);
   }
   wake_if_met(wanted);  // The ACK may have arrived before the client was in the list.
+  // Each WAIT of a batch unlocks the shards, which would send the write before it alone.
+  if (inline_sender_.postpone())
+    wanted.client->loop->post_call([this] { inline_sender_.resume(); });
   if (!is_asked) inline_sender_.post_call([this] { sender_.ack_requests().schedule(); });
 }
 

@@ -25,10 +25,22 @@ void InlineSender::begin_turn() {
 // A borrower follows the sleep protocol (I10) on behalf of the replication thread.
 void InlineSender::wake() {
   const auto send = [this] {
-    deliver_all();
-    return turn_() && prepare_sleep();
+    const bool has_news = deliver_all();
+    return (!has_news || turn_()) && prepare_sleep();
   };
   if (!borrow(send)) wake_thread_();
+}
+
+// A mailbox that counts as awake is not woken by a post.
+bool InlineSender::postpone() {
+  if (is_postponed_.exchange(true)) return false;
+  awake();
+  return true;
+}
+
+void InlineSender::resume() {
+  is_postponed_.store(false);
+  wake();
 }
 
 bool InlineSender::borrow(const std::function<bool()>& work) {

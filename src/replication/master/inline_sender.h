@@ -8,6 +8,7 @@
 // instead.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <utility>
 
@@ -38,6 +39,10 @@ class InlineSender final : public Mailbox {
   // Runs `work` in place of the sleeping replication thread. Returns false if that is not possible
   // now, or if `work` returns false. The caller must then wake the replication thread.
   bool borrow(const std::function<bool()>& work);
+  // Lets changes gather, so that one send takes them all. If it returns true, the caller must call
+  // resume() soon. Otherwise another thread does. The replication thread's next turn also sends them.
+  [[nodiscard]] bool postpone();
+  void resume();
 
  private:
   void wake() override;
@@ -47,6 +52,7 @@ class InlineSender final : public Mailbox {
   // The replication thread's private record that it has set `is_lent_`, so that take_back() can
   // otherwise skip the mutex.
   bool has_lent_ = false;
+  std::atomic<bool> is_postponed_{false};
   Mutex mutex_;  // held by any thread that works in place of the replication thread
   bool is_lent_ GUARDED_BY(mutex_) = false;
 };

@@ -58,6 +58,24 @@ TEST_CASE(
   CHECK(port.delivered == 3);
 }
 
+TEST_CASE("inline sender: postponed changes take one turn, and none takes no turn") {
+  CountedSender port;
+  REQUIRE(port.way.sleep(true));
+  REQUIRE(port.way.postpone());
+  port.change();
+  CHECK(!port.way.postpone());
+  port.change();
+  CHECK(port.turns == 0);
+  port.way.resume();
+  CHECK(port.delivered == 2);
+  REQUIRE(port.way.postpone());
+  port.way.resume();
+  CHECK(port.turns == 1);
+  port.change();
+  CHECK(port.turns == 2);
+  CHECK(port.wakes == 0);
+}
+
 TEST_CASE("inline sender: a borrower begins when it has unlocked its shards") {
   CountedSender port;
   ShardLock shard(0);
