@@ -176,7 +176,7 @@ bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
   const auto has_enough = [&](const CopyList& list) {
     return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
   };
-  // The old list may have elected a successor while this master was changing to one without backups.
+  // The old list may have elected a successor while this master changed to one without backups.
   return bus.is_failover_group() ? std::ranges::all_of(copy.roster->lists, has_enough)
                                  : has_enough(copy.roster->lists.back());
 }

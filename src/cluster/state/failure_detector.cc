@@ -84,8 +84,8 @@ void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
   mark_failed(bus, *node);
 }
 
-// A member that has forgotten a replaced master still answers its pings, but sends it no UPDATE. Such
-// an answer must not count towards the lease.
+// A member that has forgotten a replaced master still answers its pings, but sends it no UPDATE.
+// Such an answer must not count towards the lease.
 void take_answer(BusContext& bus, Node& node, uint64_t master_epoch) {
   const Node& myself = bus.myself();
   const bool shows_successor =

@@ -11,7 +11,7 @@ void review_reports(BusContext& bus);        // once a second
 // The gossip of `reporter` says whether it can reach `node`.
 void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_failing);
 void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id);
-// The node has answered the ping that was open. The epoch is that of the master that it is or follows.
+// The node has answered the ping that was open. The epoch is that of its master, or its own.
 void take_answer(BusContext& bus, Node& node, uint64_t master_epoch);
 
 }  // namespace cobnut::cluster

@@ -165,8 +165,8 @@ void send_update(BusContext& bus, LinkId link, const Node& owner) {
   send(bus, link, own_message(bus, MessageType::kUpdate, data));
 }
 
-// A member that has missed a whole term may follow a former master, and then claims no slots. If the
-// master of that term is dead, only the other members can tell it, and they need its vote.
+// A member that has missed a whole term may follow a former master, and then claims no slots. If
+// the master of that term is dead, only the other members can tell it, and they need its vote.
 void name_latest_master(BusContext& bus, const Node& sender, LinkId link, uint64_t known_epoch) {
   const Node* const owner = bus.slots.owner(0);
   if (owner != nullptr && owner != &sender && owner->config_epoch > known_epoch)

@@ -1,9 +1,9 @@
-// Decides when a master sends REPLCONF GETACK for the clients in WAIT and WAITAOF. One request serves
-// all clients whose writes precede it.
+// Decides when a master sends REPLCONF GETACK for the clients in WAIT and WAITAOF. One request
+// serves all clients whose writes precede it.
 //
-// A write is sent before its WAIT runs, so the request would cost a second packet. While clients wait
-// for most sends, each send therefore carries a request in advance. Replicas then acknowledge each
-// part of the stream, as backups do.
+// A write is sent before its WAIT runs, so the request would cost a second packet. While clients
+// wait for most sends, each send therefore carries a request in advance. Replicas then acknowledge
+// each part of the stream, as backups do.
 //
 // Owner: the replication thread, or a thread that works in its place (inline_sender.h).
 #pragma once

@@ -1,7 +1,7 @@
-// Chooses the thread that reads the acknowledgements that replies wait for, with backups or in WAIT. Usually the
-// replication thread reads them, and then wakes the event loops whose replies wait. While a single
-// loop sends all changes (inline_sender.h), that loop polls the replicas' sockets instead. This is
-// called a "watch". With it, an acknowledgement wakes only one thread.
+// Chooses the thread that reads the acknowledgements that replies wait for, with backups or in
+// WAIT. Usually the replication thread reads them, and then wakes the event loops of those replies.
+// While a single loop sends all changes (inline_sender.h), that loop polls the replicas' sockets
+// instead. This is called a "watch". With it, an acknowledgement wakes only one thread.
 //
 // A watch ends whenever the replication thread wakes up. So a loop that runs a slow command delays
 // an acknowledgement only until the replication thread's next timer tick.

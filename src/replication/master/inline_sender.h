@@ -40,7 +40,7 @@ class InlineSender final : public Mailbox {
   // now, or if `work` returns false. The caller must then wake the replication thread.
   bool borrow(const std::function<bool()>& work);
   // Lets changes gather, so that one send takes them all. If it returns true, the caller must call
-  // resume() soon. Otherwise another thread does. The replication thread's next turn also sends them.
+  // resume() soon. Otherwise another thread does. The replication thread sends them anyway.
   [[nodiscard]] bool postpone();
   void resume();
 
