@@ -22,6 +22,6 @@ constexpr int kModuleVersion = 80800;  // they answer as those of Redis 8.8.0
 inline constexpr Bytes kUnsupportedModuleCommands[] = {
     "FT.ADD",        "FT.DEL",    "FT.DICTADD", "FT.DICTDEL", "FT.DICTDUMP",   "FT.EXPLAIN",
     "FT.EXPLAINCLI", "FT.GET",    "FT.MGET",    "FT.PROFILE", "FT.SPELLCHECK", "FT.SUGADD",
-    "FT.SUGDEL",     "FT.SUGGET", "FT.SUGLEN",  "FT.SYNADD",  "FT.SYNDUMP",    "FT.SYNUPDATE"};
+    "FT.SUGDEL",     "FT.SUGGET", "FT.SUGLEN",  "FT.SYNADD"};
 
 }  // namespace cobnut

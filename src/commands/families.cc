@@ -55,6 +55,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kSearchQueryCommands},
     {&kSearchConfigCommands},
     {&kSearchClusterCommands},
+    {&kSearchSynonymCommands},
     {&kKeyCommands},
     {&kBlessCommands},
     {&kDumpCommands},

@@ -91,6 +91,7 @@ extern const std::span<const CommandSpec> kSearchIndexCommands;
 extern const std::span<const CommandSpec> kSearchQueryCommands;
 extern const std::span<const CommandSpec> kSearchConfigCommands;
 extern const std::span<const CommandSpec> kSearchClusterCommands;
+extern const std::span<const CommandSpec> kSearchSynonymCommands;
 // commands
 extern const std::span<const CommandSpec> kKeyCommands;
 extern const std::span<const CommandSpec> kBlessCommands;

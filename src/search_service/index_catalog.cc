@@ -9,11 +9,12 @@
 #include "resp/parser.h"
 #include "resp/request_encoder.h"
 #include "search/schema/create.h"
+#include "search_service/synonym_record.h"
 
 namespace cobnut::search_service {
 namespace {
 
-constexpr Bytes kRecordPrefix = "index:";
+constexpr Bytes kRecordPrefix = GroupRecords::kIndexPrefix;
 constexpr char kTooManyIndexes[] = "ERR there can be at most 1000 indexes";
 
 std::string record_name(Bytes index) { return std::string(kRecordPrefix).append(index); }
@@ -29,7 +30,7 @@ std::string CatalogEntry::encode() const {
   std::vector<Bytes> all(std::begin(counts), std::end(counts));
   all.insert(all.end(), aliases.begin(), aliases.end());
   all.insert(all.end(), argv.begin(), argv.end());
-  return encode_request(all);
+  return encode_request(all) + synonyms;
 }
 
 std::optional<CatalogEntry> CatalogEntry::decode(Bytes text) {
@@ -44,7 +45,8 @@ std::optional<CatalogEntry> CatalogEntry::decode(Bytes text) {
   if (version < 0 || aliases < 0 || aliases > std::ssize(rest)) return std::nullopt;
   return CatalogEntry{static_cast<uint64_t>(version),
                       {rest.begin(), rest.begin() + aliases},
-                      {rest.begin() + aliases, rest.end()}};
+                      {rest.begin() + aliases, rest.end()},
+                      std::string(text.substr(parser.consumed()))};
 }
 
 void Aliases::add(const CatalogEntry& entry) {
@@ -111,7 +113,12 @@ uint64_t IndexCatalog::next_version() const {
 Status IndexCatalog::put(const std::string& name, CatalogEntry entry) {
   const std::string text = entry.encode();
   if (text.size() > kEntryBytesMax)
-    return Error{"ERR the definition of an index with its aliases can have at most 1 MiB"};
+    return Error{
+        "ERR the definition of an index with its aliases and synonyms can have at most 1 MiB"};
+  if (!entry.synonyms.empty()) {
+    const Bytes refusal = server_.features.refusal(kSynonymsFeature);
+    if (!refusal.empty()) return Error{std::string(refusal)};
+  }
   if (entries_.size() >= kIndexesMax && !entries_.contains(name)) {
     const auto oldest = oldest_tombstone();
     // All nodes forget the same tombstones, so their digests stay equal.
@@ -137,8 +144,12 @@ void IndexCatalog::drop(const std::string& name) {
 Status IndexCatalog::merge(const std::string& name, CatalogEntry entry) {
   const auto rank = [](const CatalogEntry& each) { return std::pair(each.version, each.encode()); };
   const auto own = entries_.find(name);
-  if (own != entries_.end() && rank(entry) <= rank(own->second)) return Ok{};
-  return put(name, std::move(entry));
+  if (own == entries_.end()) return put(name, std::move(entry));
+  const std::optional<std::string> united = united_synonyms(entry.synonyms, own->second.synonyms);
+  if (rank(entry) < rank(own->second)) entry = own->second;
+  if (united && entry.encode().size() - entry.synonyms.size() + united->size() <= kEntryBytesMax)
+    entry.synonyms = *united;
+  return rank(entry) == rank(own->second) ? Status(Ok{}) : put(name, std::move(entry));
 }
 
 void IndexCatalog::erase(const std::string& name) {

@@ -1,6 +1,7 @@
 // The definitions of indexes, as the data hold them: one group record "index:NAME" for each (X1).
 // Its value is a RESP array of a version, the number of aliases, the aliases, and the canonical
-// arguments of FT.CREATE. In a cluster a drop leaves a tombstone, which has no arguments.
+// arguments of FT.CREATE. In a cluster a drop leaves a tombstone, which has no arguments. Synonyms
+// follow as a second array, which releases before 0.6.0 pass over.
 //
 // An IndexCatalog is a copy of those records. Any thread may make one. A change REQUIRES that all
 // shards have been held since it was made or refreshed, and takes effect with Indexes::follow().
@@ -26,6 +27,7 @@ struct CatalogEntry {
   uint64_t version = 0;  // Unix us of the change, or more than all versions before it
   std::vector<std::string> aliases = {};
   std::vector<std::string> argv = {};  // they begin with the name of the index
+  std::string synonyms = {};           // an encoded SynonymRecord; empty: there are none
 
   bool is_tombstone() const { return argv.empty(); }
   Result<search::Definition> definition() const;
@@ -70,7 +72,7 @@ class IndexCatalog {
   uint64_t next_version() const;
   Status put(const std::string& name, CatalogEntry entry);
   void drop(const std::string& name);
-  // Takes the entry of another node, if that is the newer one.
+  // Takes the entry of another node, if that is the newer one. It keeps the synonyms of both.
   Status merge(const std::string& name, CatalogEntry entry);
 
  private:

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "search_service/synonym_record.h"
+
 namespace cobnut::search_service {
 namespace {
 
@@ -44,6 +46,28 @@ TEST_CASE("catalog: nodes that merge in any order end up equal, also when it is 
   const uint64_t forwards = digest_after_changes();
   std::ranges::reverse(changes);
   CHECK_EQ(digest_after_changes(), forwards);
+}
+
+TEST_CASE("catalog: a merge unites synonyms, but not those of an earlier index") {
+  const auto with_term = [](uint64_t version, uint64_t origin, const char* term) {
+    CatalogEntry entry = entry_of("i", version);
+    entry.synonyms = SynonymRecord{origin, {{"g", term}}}.encode();
+    return entry;
+  };
+  const CatalogEntry changes[] = {with_term(2, 1, "old"), with_term(5, 4, "b"),
+                                  with_term(6, 4, "a")};
+  size_t order[] = {0, 1, 2};
+  do {
+    Server server(Options{}, 1);
+    IndexCatalog catalog(server);
+    for (const size_t i : order) REQUIRE(catalog.merge("i", changes[i]).ok());
+    CHECK_EQ(IndexCatalog(server).find("i")->version, 6);
+    CHECK(IndexCatalog(server).find("i")->synonyms ==
+          "*5\r\n$1\r\n4\r\n$1\r\ng\r\n$1\r\na\r\n$1\r\ng\r\n$1\r\nb\r\n");
+    CHECK_EQ(server.features.used(), kSynonymsFeature);
+  } while (std::ranges::next_permutation(order).found);
+  for (const Bytes bad : {"", "x\n", "1 g\n", "1 g b g a\n", "1 g a g a\n", "*3\r\n"})
+    CHECK_FALSE(SynonymRecord::decode(bad).has_value());
 }
 
 TEST_CASE("catalog: a refresh names only what others have changed") {

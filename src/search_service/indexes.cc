@@ -10,6 +10,7 @@
 #include "search/run/candidates.h"
 #include "search/text/stemmer.h"
 #include "search_service/install.h"
+#include "search_service/synonym_record.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -35,6 +36,11 @@ void warn_of_missing_stemmer(const search::Definition& definition) {
 bool only_adds_fields(const search::Definition& before, search::Definition after) {
   after.fields.resize(std::min(after.fields.size(), before.fields.size()));
   return after == before;
+}
+
+std::shared_ptr<const search::Synonyms> synonyms_in(const CatalogEntry& entry) {
+  std::optional<SynonymRecord> record = SynonymRecord::decode(entry.synonyms);
+  return record ? std::make_shared<const search::Synonyms>(std::move(record->synonyms)) : nullptr;
 }
 
 // MAP.FCALL cannot yield here. After about a millisecond it walks all keys instead.
@@ -87,6 +93,11 @@ std::optional<IndexSet::Named> Indexes::find(Bytes name) const {
   const MutexLock lock(mutex_);
   const IndexSet::Named* const named = current_.find(name);
   return named == nullptr ? std::nullopt : std::optional(*named);
+}
+
+std::shared_ptr<const search::Synonyms> Indexes::synonyms_of(Bytes name) const {
+  if ((server_.features.used() & kSynonymsFeature) == 0) return nullptr;
+  return find(name).value_or(IndexSet::Named()).synonyms;
 }
 
 // ---- changes of keys
@@ -155,6 +166,7 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
     return {name, before, {}};
   }
   after->entry = std::make_shared<const CatalogEntry>(entry);
+  after->synonyms = synonyms_in(entry);
   if (!after->index->is_backfilling()) after->previous = nullptr;
   return {name, before, *after};
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "command_api/changes/change_listeners.h"
+#include "search/text/synonyms.h"
 #include "search_service/cluster/links.h"
 #include "search_service/cursors.h"
 #include "search_service/index_catalog.h"
@@ -27,6 +28,7 @@ struct IndexSet {
     std::shared_ptr<const CatalogEntry> entry = nullptr;
     IndexPointer index = nullptr;
     IndexPointer previous = nullptr;  // the index before FT.ALTER, which serves during the backfill
+    std::shared_ptr<const search::Synonyms> synonyms = nullptr;  // nullptr: there are none
 
     bool has(const IndexPointer& one) const { return one == index || one == previous; }
   };
@@ -44,7 +46,8 @@ class Indexes final : public SearchIndexes, private ChangeListener {
 
   // -- any thread
   std::shared_ptr<const IndexSet> index_set() const;  // The first call after a change makes a copy.
-  std::optional<IndexSet::Named> find(Bytes name) const;  // also by an alias
+  std::optional<IndexSet::Named> find(Bytes name) const;                  // also by an alias
+  std::shared_ptr<const search::Synonyms> synonyms_of(Bytes name) const;  // nullptr: none
 
   IndexCatalog& catalog(Effects* effects);  // for changes. REQUIRES: all shards are held
 

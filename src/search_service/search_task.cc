@@ -123,4 +123,10 @@ bool SearchTask::edit_catalog(const std::function<void(IndexCatalog&)>& edit) {
   });
 }
 
+void SearchTask::put_entry(IndexCatalog& catalog, CatalogEntry entry) {
+  entry.version = client.replays ? CatalogEntry::kFromRedis : catalog.next_version();
+  const std::string name = entry.argv[0];
+  if (ok()) check(catalog.put(name, std::move(entry)));
+}
+
 }  // namespace cobnut::search_service

@@ -44,6 +44,7 @@ class SearchTask final : public Task, public search::Budget {
 
   // Changes the catalog while all shards are locked, and the indexes with it.
   bool edit_catalog(const std::function<void(IndexCatalog&)>& edit);
+  void put_entry(IndexCatalog& catalog, CatalogEntry entry);  // It sets the version. For `edit`.
 
  private:
   void perform(Reply& reply) override;

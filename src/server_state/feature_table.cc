@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "base/arena.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
 #include "rdb/reader.h"
+#include "resp/parser.h"
 
 namespace cobnut {
 
@@ -26,6 +28,15 @@ FeatureSet feature_of_payload(Bytes payload) {
       return kFeatures.of_type(row.type);
   }
   return is_module ? kModuleTypesFeature : 0;
+}
+
+// The synonyms are a second RESP array.
+FeatureSet features_of_index(Bytes record) {
+  RequestParser parser;
+  Arena arena;
+  if (record.empty() || parser.next(record, {}, arena) != RequestParser::Outcome::kRequest)
+    return 0;
+  return parser.consumed() < record.size() ? kSynonymsFeature : 0;
 }
 
 }  // namespace cobnut

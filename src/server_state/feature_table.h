@@ -62,6 +62,11 @@ inline constexpr FeatureRow kFeatureRows[] = {
      .fallback = "no idempotent ids of streams, and gets the entries that XNACK has released as "
                  "those of a consumer without a name",
      .advice = "If it is Redis 8.8 or later, name it in repl-xnack-replicas"},
+    {.name = "synonyms",
+     .release = "0.6.0",
+     .log_format = 7,
+     .capability = "cobnut-synonyms",
+     .refusal = "ERR a replica lacks synonyms: upgrade it to Cobnut 0.6.0 or later first"},
 };
 
 // Lookups in a list of rows. The server uses kFeatures, and tests can bring rows of their own.
@@ -109,7 +114,8 @@ class FeatureTable {
     return where([](const FeatureRow& row) { return !row.fallback.empty(); });
   }
 
-  // Whether each row is complete, and has a capability, types and a later AOF format of its own.
+  // Whether each row is complete, and has a capability and types of its own. Its AOF format is
+  // later than that of the row before it, or the same if the release is the same.
   constexpr bool is_well_formed() const {
     uint32_t types = 0;
     uint16_t log_format = 0;
@@ -118,9 +124,11 @@ class FeatureTable {
       const auto names = [&row](Bytes text) { return row.refusal.find(text) != Bytes::npos; };
       const bool refuses = names(row.name) && names(row.release) && row.fallback.empty();
       const bool falls_back = row.refusal.empty() && !row.fallback.empty() && !row.advice.empty();
+      const bool shares_format =
+          i > 0 && row.release == rows_[i - 1].release && row.log_format == log_format;
       if (row.name.empty() || row.release.empty() || !(refuses || falls_back) ||
           !row.capability.starts_with("cobnut-") || of_capability(row.capability) != 1U << i ||
-          (row.types & types) != 0 || row.log_format <= log_format)
+          (row.types & types) != 0 || (row.log_format <= log_format && !shares_format))
         return false;
       types |= row.types;
       log_format = row.log_format;
@@ -138,11 +146,15 @@ static_assert(kFeatures.is_well_formed());
 constexpr FeatureSet kModuleTypesFeature = kFeatures.of_capability("cobnut-modules");
 constexpr FeatureSet kExtendedStreamsFeature = kFeatures.of_capability("cobnut-streams");
 static_assert(kModuleTypesFeature != 0 && kExtendedStreamsFeature != 0);
+constexpr FeatureSet kSynonymsFeature = kFeatures.of_capability("cobnut-synonyms");
+static_assert(kSynonymsFeature != 0);
 
 // Returns the features that a deserialized value uses.
 FeatureSet features_of(const rdb::Loaded& loaded);
 // Returns the feature that added the type of the value in a DUMP payload, or 0. It reads only the
 // first bytes, and the payload may be malformed.
 FeatureSet feature_of_payload(Bytes payload);
+// Returns the features that the group record of a search index uses. It may be malformed.
+FeatureSet features_of_index(Bytes record);
 
 }  // namespace cobnut

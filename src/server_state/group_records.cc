@@ -24,6 +24,7 @@ GroupRecords::All GroupRecords::all(Bytes prefix) const {
 }
 
 bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
+  if (name.starts_with(kIndexPrefix)) features_.note(features_of_index(value));  // I39
   const MutexLock lock(mutex_);
   records_.erase(std::string(name));
   if (records_.size() >= kRecordsMax) return value.empty();

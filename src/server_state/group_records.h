@@ -16,6 +16,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "server_state/feature_use.h"
 #include "server_state/side_data.h"
 
 namespace cobnut {
@@ -23,11 +24,13 @@ namespace cobnut {
 class GroupRecords final : public SideData {
  public:
   static constexpr Bytes kCommand = "GROUPRECORD";
+  static constexpr Bytes kIndexPrefix = "index:";  // the names of the records of search indexes
   static constexpr size_t kRecordsMax = 4096;
   using All = std::map<std::string, std::string, std::less<>>;
 
-  GroupRecords()
-      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_group = true}) {}
+  explicit GroupRecords(FeatureUse& features)
+      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_group = true}),
+        features_(features) {}
 
   std::string get(Bytes name) const;                    // empty: there is none
   All all(Bytes prefix = {}) const;                     // whose names begin with it
@@ -50,6 +53,7 @@ class GroupRecords final : public SideData {
   mutable Mutex mutex_;
   All records_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> changes_{0}, clears_{0};
+  FeatureUse& features_;
 };
 
 }  // namespace cobnut

@@ -172,7 +172,7 @@ struct Server {
   alignas(64) FeatureUse features{kFeatures, replication.is_replica};
   BackupState backups{aof};
   SideDataList side_data;
-  GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>());
+  GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>(features));
   Lifecycle lifecycle;
   CurrentTls tls;
   // Begins a shutdown, and returns at once. `done` is called once, on any thread. It gets false if

@@ -74,13 +74,13 @@ def test_standalone_commands(group: Group) -> None:
 
 
 def test_features_across_failover(group: Group) -> None:
-    """databases, maps, functions and search indexes work at the successor, and at the old master"""
+    """databases, maps, functions, indexes and synonyms work at the successor, and at the old master"""
     group.form(flags=["--map", "session:* ttl 1h", *PATIENT_HANDOVER], timeout_ms=PATIENT_MS)
     old, successor = group.master(), group.replicas()[0]
     with old.connect() as client:
         client.expect("FUNCTION LOAD", "lib", LIBRARY)
         client.ok("FT.CREATE books PREFIX 1 book: SCHEMA title TEXT", "FT.CREATE gone SCHEMA x TAG",
-                  "FT.DROPINDEX gone")
+                  "FT.DROPINDEX gone", "FT.SYNUPDATE books hazel nuts filberts")
         for number in range(20):
             client.expect(f"HSET book:{number} title nuts", "1")
         client.ok("SET session:1 zero", "SELECT 7", "SET session:1 seven")
@@ -89,6 +89,7 @@ def test_features_across_failover(group: Group) -> None:
         with member.connect() as client:
             client.expect("FT._LIST", "[books]")
             client.expect("FT.SEARCH books nuts LIMIT 0 0", "[20]")
+            client.expect("FT.SEARCH books filberts LIMIT 0 0", "[20]")
             client.expect("FUNCTION LIST", "*library_name lib *")
     with successor.connect() as client:
         for database, value in (0, "zero"), (7, "seven"):

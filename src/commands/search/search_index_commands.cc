@@ -30,12 +30,6 @@ void change_catalog(SearchTask& task, Reply& reply,
   reply.ok();
 }
 
-void put_entry(SearchTask& task, IndexCatalog& catalog, CatalogEntry entry) {
-  entry.version = task.client.replays ? CatalogEntry::kFromRedis : catalog.next_version();
-  const std::string name = entry.argv[0];
-  if (task.ok()) task.check(catalog.put(name, std::move(entry)));
-}
-
 // A definition that this version cannot read may cover any key.
 bool require_index(SearchTask& task, const CatalogEntry& entry) {
   Result<search::Definition> definition = entry.definition();
@@ -63,7 +57,7 @@ void create_index(SearchTask& task, Args args, Reply& reply) {
     return;
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     if (catalog.find(definition->name) == nullptr)
-      return put_entry(task, catalog, {.argv = search::canonical_argv(*definition)});
+      return task.put_entry(catalog, {.argv = search::canonical_argv(*definition)});
     if (kConflict == Conflict::kFails) task.fail(err::kIndexExists);
   });
   if (task.ok()) warn_of_covered_stores(task.server, *definition);
@@ -78,8 +72,10 @@ void alter_index(SearchTask& task, Args args, Reply& reply) {
     if (!before || !task.require(*before, acl::kReads)) return;
     if (kConflict == Conflict::kIsFine && before->find(args[4]) != nullptr) return;
     const auto after = task.check(search::parse_alter(*before, args.argv().subspan(2)));
-    if (after && task.check(search::Extractor::make(*after)))
-      put_entry(task, catalog, {.aliases = entry->aliases, .argv = search::canonical_argv(*after)});
+    if (!after || !task.check(search::Extractor::make(*after))) return;
+    CatalogEntry changed = *entry;
+    changed.argv = search::canonical_argv(*after);
+    task.put_entry(catalog, std::move(changed));
   });
 }
 
@@ -127,7 +123,7 @@ void list_indexes(SearchTask& task, Args, Reply& reply) {
 
 void take_alias(SearchTask& task, IndexCatalog& catalog, CatalogEntry owner, Bytes alias) {
   std::erase(owner.aliases, alias);
-  put_entry(task, catalog, std::move(owner));
+  task.put_entry(catalog, std::move(owner));
 }
 
 template <Conflict kConflict>
@@ -145,7 +141,7 @@ void add_alias(SearchTask& task, Args args, Reply& reply) {
     if (owner == target || (owner != nullptr && kConflict == Conflict::kIsFine)) return;
     CatalogEntry changed = *target;
     changed.aliases.emplace_back(alias);
-    put_entry(task, catalog, std::move(changed));
+    task.put_entry(catalog, std::move(changed));
     if (owner != nullptr) take_alias(task, catalog, *owner, alias);
   });
 }

@@ -11,6 +11,7 @@
 #include "search/run/options.h"
 #include "search/run/prepared_query.h"
 #include "search/run/search.h"
+#include "search/snippet/snippets.h"
 #include "search_service/aggregations.h"
 #include "search_service/covered_stores.h"
 
@@ -58,7 +59,8 @@ class QueriedIndex final : public search::Finder {
     const Options& options = task_.server.options.current();
     search::QueryOptions defaults{
         .dialect = static_cast<int>(options.search_default_dialect),
-        .affix_bytes_min = static_cast<uint32_t>(options.search_min_prefix)};
+        .affix_bytes_min = static_cast<uint32_t>(options.search_min_prefix),
+        .synonyms = task_.indexes.synonyms_of(definition().name)};
     Result<Parsed> parsed = parser(query_, definition(), defaults);
     if (parsed && parsed->timeout_ms) task_.set_timeout(*parsed->timeout_ms);
     if (parsed && defaults.dialect == 1 && needs_second_dialect(*parsed)) {
@@ -159,7 +161,8 @@ void search_index(SearchTask& task, Args args, Reply& reply) {
   QueriedIndex asked(task, args[1], args.argv().subspan(2));
   const auto request = asked.parse(search::parse_search);
   if (!request) return;
-  const search::ResultRows rows = asked.find(request->selection, task);
+  const search::ResultRows rows =
+      search::find_with_snippets(*request, asked.definition(), asked, task);
   if (task.ok()) search::write_search(reply, *request, rows, task);
 }
 
@@ -305,7 +308,10 @@ constexpr CommandSpec kSearchQueryRows[] = {
      .complexity = "O(N) where N is the number of matches",
      .summary = "Returns the documents that match a query.",
      .syntax = "index:string query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN "
-               "return{count field...}] [SCORER scorer] [SORTBY sortby{field [order{ASC "
+               "return{count field...}] [SUMMARIZE summarize{[FIELDS fields{count field...}] "
+               "[FRAGS fragments:integer] [LEN words:integer] [SEPARATOR separator]}] [HIGHLIGHT "
+               "highlight{[FIELDS fields{count field...}] [TAGS tags{open close}]}] "
+               "[SCORER scorer] [SORTBY sortby{field [order{ASC "
                "| DESC}]}] [LIMIT limit{offset count}] [PARAMS params{count pair{name "
                "value}...}] [TIMEOUT milliseconds] [DIALECT dialect:integer]"},
     {.name = "ft.tagvals",

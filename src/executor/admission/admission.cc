@@ -215,6 +215,8 @@ Bytes replicas_know_type(const AdmissionRequest& attempt) {
   for_each_command(attempt.request, [&](const CommandSpec& spec, const Args& args) {
     if (spec.flags & kTakesPayload) {
       wanted |= feature_of_payload(args[3]);
+    } else if (spec.name == "ft.synupdate") {
+      wanted |= kSynonymsFeature;
     } else if (spec.flags & kDenyOom) {
       wanted |= kFeatures.of_type(spec.type);
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +17,8 @@
 #include "search/schema/definition.h"
 
 namespace cobnut::search {
+
+class Synonyms;
 
 constexpr size_t kQueryBytesMax = size_t{1} << 20;
 constexpr size_t kQueryDepthMax = 128;
@@ -35,6 +38,7 @@ struct QueryOptions {
   bool verbatim = false;
   bool no_stop_words = false;
   uint32_t affix_bytes_min = 2;  // a shorter prefix, suffix or infix matches nothing
+  std::shared_ptr<const Synonyms> synonyms = nullptr;  // Each node of a cluster puts in its own.
 };
 
 // Reads one of DIALECT, PARAMS, INFIELDS, LANGUAGE, SLOP, INORDER, VERBATIM and NOSTOPWORDS from

@@ -1,9 +1,11 @@
 #include "search/query/terms.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "search/text/characters.h"
+#include "search/text/synonyms.h"
 #include "search/text/tokenizer.h"
 #include "search/text/unicode.h"
 
@@ -91,7 +93,7 @@ void require_stemmer(TokenReader& in, Language language) {
           "; add VERBATIM to the query, or NOSTEM to the TEXT fields");
 }
 
-QueryNode word_node(TokenReader& in, const TextScope& scope, Bytes word) {
+QueryNode stemmed_node(TokenReader& in, const TextScope& scope, Bytes word) {
   if (in.options().verbatim || !scope.with_stems) return term_node(in, scope.all, word);
 
   const Language language = in.options().language.value_or(in.definition().language);
@@ -125,6 +127,36 @@ Tokenizer tokenizer_for(const TokenReader& in, Bytes text) {
   return words;
 }
 
+void add_phrase_terms(TokenReader& in, const TextScope& scope, Bytes text,
+                      std::vector<QueryNode>& terms) {
+  for (Tokenizer words = tokenizer_for(in, text); in.ok() && words.next();) {
+    if (words.role() == Tokenizer::Role::kCompound) continue;
+    terms.push_back(term_node(in, scope.all, words.has_pair() ? words.variant() : words.word()));
+    terms.back().is_filler = words.role() == Tokenizer::Role::kFiller;
+  }
+}
+
+// A synonym is searched for as a phrase. It weighs less, so the word that was asked for leads.
+QueryNode word_node(TokenReader& in, const TextScope& scope, Bytes word) {
+  constexpr double kSynonymWeight = 0.5;
+  QueryNode own = stemmed_node(in, scope, word);
+  if (in.options().synonyms == nullptr || in.options().verbatim || !in.ok()) return own;
+  std::vector<QueryNode> alternatives;
+  alternatives.push_back(std::move(own));
+  std::set<Bytes> seen;
+  for (const Bytes synonym : in.options().synonyms->of(word)) {
+    in.step(TokenReader::kNodeUnits + synonym.size());
+    if (!seen.insert(synonym).second) continue;
+    std::vector<QueryNode> terms;
+    add_phrase_terms(in, scope, synonym, terms);
+    std::optional<QueryNode> phrase = phrase_node(in, std::move(terms));
+    if (!phrase) continue;
+    phrase->weight = kSynonymWeight;
+    alternatives.push_back(std::move(*phrase));
+  }
+  return *in.join(Kind::kOr, std::move(alternatives));
+}
+
 // All parts of the text must occur. A run of CJK characters is a phrase of its pairs.
 std::optional<QueryNode> parts_node(TokenReader& in, const TextScope& scope, Bytes text) {
   std::vector<QueryNode> parts, pairs;
@@ -155,15 +187,6 @@ std::optional<QueryNode> read_word(TokenReader& in, const TextScope& scope) {
   if (parts && parts->term == word) return whole;  // It is one pair.
   whole.is_filler = !parts && !token.is_parameter;
   return either_node(in, std::move(whole), std::move(parts));
-}
-
-void add_phrase_terms(TokenReader& in, const TextScope& scope, Bytes text,
-                      std::vector<QueryNode>& terms) {
-  for (Tokenizer words = tokenizer_for(in, text); in.ok() && words.next();) {
-    if (words.role() == Tokenizer::Role::kCompound) continue;
-    terms.push_back(term_node(in, scope.all, words.has_pair() ? words.variant() : words.word()));
-    terms.back().is_filler = words.role() == Tokenizer::Role::kFiller;
-  }
 }
 
 // A CJK word may begin and end at any character. So an affix also matches as a phrase.

@@ -120,7 +120,7 @@ TEST_CASE("finder: bad arguments") {
               {"* TIMEOUT", "Bad arguments for TIMEOUT: Expected an argument, but none provided"},
               {"* SCORER x", "No such scorer x"},
               {"* SCORER HAMMING", "ERR HAMMING is not supported"},
-              {"* highlight", "ERR HIGHLIGHT is not supported"}});
+              {"* withpayloads", "ERR WITHPAYLOADS is not supported"}});
 }
 
 TEST_CASE("finder: replies in both protocols") {

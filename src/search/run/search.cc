@@ -11,8 +11,7 @@ namespace cobnut::search {
 namespace {
 
 constexpr size_t kReturnedMax = 4096, kFiltersMax = 1024;
-constexpr Bytes kUnsupportedOptions[] = {"HIGHLIGHT", "SUMMARIZE",    "EXPLAINSCORE",
-                                         "PAYLOAD",   "WITHPAYLOADS", "EXPANDER"};
+constexpr Bytes kUnsupportedOptions[] = {"EXPLAINSCORE", "PAYLOAD", "WITHPAYLOADS"};
 
 class SearchParser {
  public:
@@ -40,6 +39,8 @@ class SearchParser {
     if (args_.accept("FILTER")) return read_filter();
     if (args_.accept("GEOFILTER")) return read_geo_filter();
     if (args_.accept("FORMAT")) return read_format();
+    if (args_.accept("EXPANDER")) return read_expander();
+    if (request_.snippets.read_clause(args_)) return;
     // The total is always exact, which suits both.
     if (args_.accept("WITHCOUNT") || args_.accept("WITHOUTCOUNT")) return;
     if (args_.accept("NOCONTENT"))
@@ -128,6 +129,11 @@ class SearchParser {
 
   void read_format() {
     if (!args_.accept("STRING")) args_.fail(not_supported("FORMAT " + shown(args_.arg())));
+  }
+
+  // Every query is expanded by synonyms and stems, unless it is VERBATIM.
+  void read_expander() {
+    if (!args_.accept("SYNONYM")) args_.fail(not_supported("EXPANDER " + shown(args_.arg())));
   }
 
   void load_everything() {

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "search/run/selection.h"
+#include "search/snippet/snippet_options.h"
 
 namespace cobnut {
 class Reply;
@@ -23,6 +24,7 @@ struct SearchRequest {
   std::optional<uint64_t> timeout_ms;
   bool with_content = true, with_sort_keys = false;
   bool has_raw_sort_keys = false;  // numbers are marked as texts
+  SnippetOptions snippets = {};
 };
 
 // `args` follow the index's name. The query's text is checked by the Finder.

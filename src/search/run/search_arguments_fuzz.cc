@@ -3,6 +3,7 @@
 
 #include "resp/reply_text.h"
 #include "search/run/search.h"
+#include "search/snippet/snippets.h"
 #include "search/testing/test_index.h"
 
 namespace cobnut::search {
@@ -35,6 +36,13 @@ constexpr Bytes kWords[] = {"LIMIT ",
                             "TIMEOUT ",
                             "FORMAT ",
                             "PARAMS ",
+                            "HIGHLIGHT ",
+                            "SUMMARIZE ",
+                            "FIELDS 1 ",
+                            "TAGS ",
+                            "FRAGS ",
+                            "LEN ",
+                            "SEPARATOR ",
                             "0 ",
                             "1 ",
                             "2 ",
@@ -71,7 +79,7 @@ std::string error_of_search(TestIndex& index, Bytes line) {
       parse_search(TestIndex::argv_of(line), index.definition, {.dialect = 2});
   if (!request) return request.error();
   Budget budget;
-  const ResultRows found = index.find(request->selection, budget);
+  const ResultRows found = find_with_snippets(*request, index.definition, index, budget);
   if (!budget.ok()) return budget.error();
   ASSERT(found.total <= 3 && found.rows.size() <= std::min(found.total, request->selection.limit));
   for (const int resp : {2, 3})

@@ -18,7 +18,7 @@
 
 namespace cobnut::search {
 
-class TestIndex final : public KeySource {
+class TestIndex final : public KeySource, public Finder {
  public:
   static constexpr int64_t kNow = 1'700'000'000'000;
 
@@ -77,7 +77,10 @@ class TestIndex final : public KeySource {
     index.publish(index.build(documents, budget));
   }
 
-  ResultRows find(const Selection& selection, Budget& budget, const Slots* slots = nullptr) {
+  ResultRows find(const Selection& selection, Budget& budget) override {
+    return find(selection, budget, nullptr);
+  }
+  ResultRows find(const Selection& selection, Budget& budget, const Slots* slots) {
     return LocalFinder(definition, extractor, index.snapshot(), *this, kNow, slots)
         .find(selection, budget);
   }

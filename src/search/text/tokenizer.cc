@@ -88,7 +88,7 @@ bool Tokenizer::next() {
 bool Tokenizer::take_word() {
   size_t plain = 0;
   while (plain < rest_.size() && is_plain(rest_[plain])) ++plain;
-  word_ = rest_.substr(0, plain + word_size(rest_.substr(plain)));
+  word_ = spelling_ = rest_.substr(0, plain + word_size(rest_.substr(plain)));
   rest_.remove_prefix(word_.size());
   if (word_.size() == plain) return false;
   buffer_.clear();

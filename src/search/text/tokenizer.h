@@ -41,7 +41,8 @@ class Tokenizer {
 
   bool next();
   Role role() const { return role_; }
-  Bytes word() const { return word_; }
+  Bytes word() const { return word_; }          // A part lies within the word() of its compound.
+  Bytes spelling() const { return spelling_; }  // the word in the text; for a part, its compound
   // -- further terms at the word's position. Empty: there is none
   Bytes stem() const { return stem_; }  // kStemMark and the folded stem
   // The folded word if that differs, or a CJK character together with the next one.
@@ -55,7 +56,7 @@ class Tokenizer {
   void find_stem();
   void fold();
 
-  Bytes rest_, word_;
+  Bytes rest_, word_, spelling_;
   Bytes part_, later_parts_;  // what is left of a compound, in buffer_
   std::string buffer_, stem_, variant_;
   const StopWords& stop_words_;

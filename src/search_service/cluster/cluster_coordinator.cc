@@ -31,6 +31,7 @@ class ClusterCoordinator final : public Coordinator {
   void push_catalog() override {
     retry([&] { return level_catalogs(NodeRequest::Kind::kMergeChange); });
   }
+  void require_synonyms() override;
   search::ResultRows find(const IndexPointer& index, const search::Selection& selection,
                           RowAccess access) override;
   void feed(const IndexPointer& index, const search::AggregateRequest& aggregate,
@@ -96,6 +97,14 @@ void ClusterCoordinator::pull_catalog() {
 bool ClusterCoordinator::may_be_behind() const {
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
   return view->myself().slots.empty() || task_.indexes.pulled_epoch.load() != view->current_epoch;
+}
+
+void ClusterCoordinator::require_synonyms() {
+  NodeRequest request{.kind = NodeRequest::Kind::kAllowSynonyms};
+  retry([&]() -> Status {
+    const Result<Answers> answers = ask_whole(request);
+    return answers.ok() ? Status(Ok{}) : Error{answers.error()};
+  });
 }
 
 // Each master gets the entries that some other node has. A replica has to wait for its master's.

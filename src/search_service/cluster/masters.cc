@@ -129,6 +129,9 @@ Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
   std::string refusal = describe(node) + " has replied " + printable(text);
   if (text == kMalformedMessage && request.is_recent()) {
     has_old_master_ = true;
+  } else if (text == kOtherVersion) {
+    task_.fail("ERR " + describe(node) +
+               " lacks synonyms: upgrade it to Cobnut 0.6.0 or later first");
   } else if (text == Exchange::kNoRoom) {
     task_.await_exemption();
     is_exempt_ = true;

@@ -1,15 +1,20 @@
 #include "search_service/cluster/messages.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <optional>
 #include <tuple>
 #include <type_traits>
 
+#include "server_state/feature_table.h"
+
 namespace cobnut::search_service {
 namespace {
 
 constexpr uint64_t kFormat = 1;  // rises with each change to what members_of() lists
+// The same members. An older node would drop the synonyms of an entry, so it must not read one.
+constexpr uint64_t kSynonymsFormat = 2;
 constexpr size_t kBytesPerStep = 64;
 
 template <typename T, typename... Any>
@@ -38,7 +43,8 @@ auto members_of(T& whole) {
                         descending, offset, limit, is_part, with_scores, with_distances, loads,
                         load_all);
   } else if constexpr (kIsOneOf<T, QueryOptions>) {
-    auto& [dialect, parameters, fields, language, slop, in_order, verbatim, no_stop, affix] = whole;
+    auto& [dialect, parameters, fields, language, slop, in_order, verbatim, no_stop, affix,
+           synonyms] = whole;
     return std::tie(dialect, parameters, fields, language, slop, in_order, verbatim, no_stop);
   } else if constexpr (kIsOneOf<T, ResultRows>) {
     RETURN_MEMBERS(total, rows, knn_k, distance_names);
@@ -64,13 +70,20 @@ auto members_of(T& whole) {
 
 // What a member must satisfy beyond its type.
 bool is_allowed(const auto&) { return true; }
-bool is_allowed(NodeRequest::Kind kind) { return kind <= NodeRequest::Kind::kNoteUses; }
+bool is_allowed(NodeRequest::Kind kind) { return kind <= NodeRequest::Kind::kAllowSynonyms; }
 bool is_allowed(search::Selection::Order order) { return order <= search::Selection::Order::kAge; }
 bool is_allowed(search::RowValue::Kind kind) { return kind <= search::RowValue::Kind::kNumber; }
 bool is_allowed(SlotRange range) { return range.first <= range.last && range.last < kSlots; }
 bool is_allowed(const search::QueryOptions& options) {
   return options.dialect >= 1 && options.dialect <= search::kDialectMax &&
          options.parameters.size() <= search::kParametersMax;
+}
+
+uint64_t format_for(const std::vector<EncodedEntry>& entries) {
+  const auto has_synonyms = [](const EncodedEntry& entry) {
+    return features_of_index(entry.second) != 0;
+  };
+  return std::ranges::any_of(entries, has_synonyms) ? kSynonymsFormat : kFormat;
 }
 
 // The bytes of a double are reversed, so a round number makes a short varint.
@@ -81,8 +94,8 @@ class MessageWriter {
  public:
   explicit MessageWriter(search::Budget& budget) : budget_(budget) {}
 
-  std::string message(const auto& whole) && {
-    write(kFormat);
+  std::string message(uint64_t format, const auto& whole) && {
+    write(format);
     write(whole);
     return std::move(bytes_);
   }
@@ -138,7 +151,8 @@ class MessageReader {
 
   template <typename T>
   T message() && {
-    if (varint() != kFormat) budget_.fail("ERR the nodes have different versions of FT._NODE");
+    const uint64_t format = varint();
+    if (format != kFormat && format != kSynonymsFormat) budget_.fail(kOtherVersion);
     T whole;
     read(whole);
     require(left_.empty());
@@ -217,11 +231,13 @@ class MessageReader {
 }  // namespace
 
 std::string encode(const NodeRequest& request, search::Budget& budget) {
-  return MessageWriter(budget).message(request);
+  const bool asks_for_synonyms = request.kind == NodeRequest::Kind::kAllowSynonyms;
+  const uint64_t format = asks_for_synonyms ? kSynonymsFormat : format_for(request.entries);
+  return MessageWriter(budget).message(format, request);
 }
 
 std::string encode(const NodeAnswer& answer, search::Budget& budget) {
-  return MessageWriter(budget).message(answer);
+  return MessageWriter(budget).message(format_for(answer.entries), answer);
 }
 
 NodeRequest decode_request(Bytes bytes, search::Budget& budget) {

@@ -22,6 +22,8 @@ namespace cobnut::search_service {
 
 // A node also replies this to a kind of request that it does not know.
 constexpr char kMalformedMessage[] = "ERR a message of FT._NODE is malformed";
+// A release before 0.6.0 replies this to a message with synonyms, and fails on such an answer.
+constexpr char kOtherVersion[] = "ERR the nodes have different versions of FT._NODE";
 
 using EncodedEntry = std::pair<std::string, std::string>;  // a name, and its CatalogEntry
 
@@ -41,6 +43,8 @@ struct NodeRequest {
     kRetest,
     kAggregate,  // A change to the columns of partial frames needs a new kind.
     kNoteUses,   // counts `selection.in_keys` as used
+    // -- 0.5.0 lacks this
+    kAllowSynonyms,  // fails on a master that could not keep synonyms
   };
 
   Kind kind = Kind::kFind;
@@ -57,7 +61,7 @@ struct NodeRequest {
 
   bool is_recent() const { return kind >= Kind::kPeek; }
   bool is_query() const {
-    return kind <= Kind::kListTags || (is_recent() && kind != Kind::kNoteUses);
+    return kind <= Kind::kListTags || (is_recent() && kind < Kind::kNoteUses);
   }
   bool is_about_index() const { return kind < Kind::kCompare || is_query(); }
   bool writes() const {

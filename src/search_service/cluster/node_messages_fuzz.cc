@@ -39,6 +39,10 @@ void check_all(Bytes input) {
   request.recipe.argv = {"*", "GROUPBY", "0"};
   check_message(request, decode_request, input);
 
+  check_message(
+      NodeRequest{.kind = NodeRequest::Kind::kMerge, .entries = {{"i", "1 0 i\n0 g a\n"}}},
+      decode_request, input);
+
   NodeAnswer answer{.slots = {{0, 5460}}, .targets = {"node"}, .tags = {"red", ""}};
   answer.rows = {1, {{.key = "key", .score = 0.5, .values = {{"n", {.text = "1"}}}}}, 3, {"far"}};
   check_message(answer, decode_answer, input);

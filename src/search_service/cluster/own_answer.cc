@@ -56,6 +56,24 @@ IndexPointer asked_index(SearchTask& task, const IndexSet& index_set, const Node
   return nullptr;
 }
 
+bool require_replicas_with(SearchTask& task, FeatureSet features) {
+  const Bytes refusal = task.server.features.refusal(features);
+  if (!refusal.empty()) task.fail(std::string(refusal));
+  return refusal.empty();
+}
+
+// Equal digests mean equal synonyms, so no message has to carry them. Nothing: the request is right.
+std::optional<NodeRequest> with_own_synonyms(const NodeRequest& request,
+                                             const IndexSet& index_set) {
+  const IndexSet::Named* const named = request.is_query() ? index_set.find(request.index) : nullptr;
+  if (named == nullptr || named->synonyms == request.selection.options.synonyms)
+    return std::nullopt;
+  NodeRequest completed = request;
+  completed.selection.options.synonyms = named->synonyms;
+  completed.selection.parsed = nullptr;
+  return completed;
+}
+
 void compare_entries(SearchTask& task, const NodeRequest& request, NodeAnswer& answer) {
   EntriesByHash entries = own_entries(task.server);
   for (const auto& [hash, entry] : entries) answer.hashes.push_back(hash);
@@ -111,6 +129,9 @@ void carry_out(SearchTask& task, const NodeRequest& request, const IndexPointer&
     case NodeRequest::Kind::kRemoveDocuments:
       Coordinator(task).remove_documents(index->definition());
       break;
+    case NodeRequest::Kind::kAllowSynonyms:
+      require_replicas_with(task, kSynonymsFeature);
+      break;
     case NodeRequest::Kind::kCompare:
       compare_entries(task, request, answer);
       break;
@@ -138,7 +159,8 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   if (!task.admit()) return answer;
 
   const uint32_t key_losses = state.key_losses.load();
-  carry_out(task, request, index, note_slots(state, answer), answer);
+  const std::optional<NodeRequest> completed = with_own_synonyms(request, *index_set);
+  carry_out(task, completed ? *completed : request, index, note_slots(state, answer), answer);
   if (state.key_losses.load() != key_losses) answer.slots.clear();
   if (task.may_yield() && state.is_down.load()) task.fail(std::string(err::kClusterDown));
   return answer;
@@ -170,6 +192,7 @@ bool merge_entries(SearchTask& task, const NodeRequest& merge) {
     if (!may_write) return;
     IndexCatalog& catalog = task.indexes.catalog(effects);
     for (const auto& [name, text] : merge.entries) {
+      if (!require_replicas_with(task, features_of_index(text))) break;
       std::optional<CatalogEntry> entry = CatalogEntry::decode(text);
       // A full catalog leaves the entry out. An error would stop the drop that makes room.
       if (entry && (entry->is_tombstone() || entry->argv[0] == name))

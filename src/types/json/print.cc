@@ -115,17 +115,6 @@ constexpr auto kEscapes = [] {
   return put_bytes(to, "\"");
 }
 
-// Prints a string of any length.
-void print_string(Buffer& out, Bytes text) {
-  out.append('"');
-  for (size_t at = 0; at < text.size(); at += kPackedBytesMax) {
-    const Bytes piece = text.substr(at, kPackedBytesMax);
-    if (char* const to = out.room(kTextPerPackedByte * piece.size()))
-      out.commit(put_escaped(to, piece));
-  }
-  out.append('"');
-}
-
 // ---- values without branches
 
 template <bool kHasNames>
@@ -172,6 +161,16 @@ char* put_children(char* to, Bytes run) {
 bool needs_escapes(Bytes text) { return plain_size(text) < text.size(); }
 
 void print(Buffer& out, Node value) { Printer(out, {}).value(value); }
+
+void print_string(Buffer& out, Bytes text) {
+  out.append('"');
+  for (size_t at = 0; at < text.size(); at += kPackedBytesMax) {
+    const Bytes piece = text.substr(at, kPackedBytesMax);
+    if (char* const to = out.room(kTextPerPackedByte * piece.size()))
+      out.commit(put_escaped(to, piece));
+  }
+  out.append('"');
+}
 
 std::string text_of(Node value) {
   Buffer text(SIZE_MAX / 2);

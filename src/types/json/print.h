@@ -13,6 +13,7 @@ namespace cobnut::json {
 bool needs_escapes(Bytes text);
 
 void print(Buffer& out, Node value);
+void print_string(Buffer& out, Bytes text);  // with its quotes
 std::string text_of(Node value);
 // Returns the size of the value's JSON text. For a large value, it is estimated from a sample of
 // the leaves.

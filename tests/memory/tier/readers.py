@@ -68,6 +68,7 @@ def test_readers_reply_the_same_cold_as_hot(fixture: TierFixture) -> None:
         ROWS: (COUNT, 0),
         "FT.SEARCH i @tag:{odd} SORTBY text LIMIT 0 3": (COUNT // 2 + 3, 0),
         "FT.SEARCH i @tag:{odd} NOCONTENT": (0, 0),
+        f"FT.SEARCH i {text_of('h:1')[:20].decode()}* SUMMARIZE HIGHLIGHT": (1, 0),
         "FT.SEARCH j * NOCONTENT": (0, 0),
         "FT.SEARCH j * SORTBY n DESC": (10, 0),
         "FT.AGGREGATE i * LOAD 1 @text SORTBY 1 @text": (COUNT, 0),

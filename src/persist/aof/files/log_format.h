@@ -36,6 +36,7 @@
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
 // with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
 // producers or released entries.
+// Format 7 also adds the synonyms in the group record of a search index.
 #pragma once
 
 #include <compare>
