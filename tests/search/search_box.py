@@ -8,7 +8,6 @@ from typing import Any
 
 from tests.harness import HOST, Client, resp, until
 from tests.harness.cluster import Node
-from tests.harness.fixtures.log import files_in
 from tests.harness.fixtures.maps import NO_MAPS, log_format, syncs_of
 from tests.harness.fixtures.modules import ScriptedMaster
 from tests.harness.marks import long
@@ -185,30 +184,36 @@ def test_synonyms_and_old_replica(fixture: SearchFixture) -> None:
     old.order("REPLICAOF", "NO", "ONE")
     until("the update is accepted", lambda: client.text(UPDATE) == "OK")
     master.compact()
-    master.restart(master.terminate).ok("SAVE")
+    master.restart(master.terminate).close()
     old.order("REPLICAOF", HOST, master.port)
     old.await_log("a replica lacks synonyms")
-    spare = fixture.spare()
-    spare.program = program
-    spare.replace_log(files_in(master.data_log))
-    spare.start()
-    assert spare.await_exit() == 1 and "start the newer version" in spare.log()
+    master.kill()
+    master.program = program
+    master.start()
+    assert master.await_exit() == 1 and "start the newer version" in master.log()
+    master.kill()
 
 
 @long
 def test_search_box_and_old_master(fixture: SearchFixture) -> None:
     """beside an --old-binary master snippets work and synonyms are refused; one that joins later cannot lose them"""
-    fixture.programs = [fixture.binary, program := fixture.old_release()]
-    node, old = fixture.form_groups([range(SLOTS // 2), range(SLOTS // 2, SLOTS)], [])
+    def upgrade(one: Node) -> None:
+        one.order("SAVE")
+        fixture.kill(one)
+        one.program = fixture.binary
+        fixture.revive(one)
+
+    fixture.programs = [fixture.binary, program := fixture.old_release(), program]
+    node, old, replica = fixture.form_groups([range(SLOTS // 2), range(SLOTS // 2, SLOTS)], [0])
+    node.await_replica(0)
     client = fixture.connect(node)
     client.ok(CREATE)
     write(node, DOCUMENTS)
-    client.expect(UPDATE, f"ERR the master {old.address} lacks synonyms*")
     assert old.ask("DBSIZE") > 0 and snippets(client, "cob*") == [b"a [cobnut]"] * len(KEYS)
-    old.order("SAVE")
-    fixture.kill(old)
-    old.program = fixture.binary
-    fixture.revive(old)
+    client.expect(UPDATE, REFUSAL)
+    upgrade(replica)
+    until("the old master is named", lambda: f"the master {old.address} lacks synonyms" in client.text(UPDATE))
+    upgrade(old)
     until("the update is accepted", lambda: client.text(UPDATE) == "OK")
     fixture.programs = [program]
     newcomer = fixture.connect(join(fixture))

@@ -119,7 +119,7 @@ TEST_CASE("snippets: synonyms") {
 }
 
 TEST_CASE("snippets: stems follow the field, and the language of the document") {
-  if (!has_stemmer(Language::kEnglish) || !has_stemmer(Language::kGerman)) return;
+  if (!has_stemmer(Language::kEnglish) || !has_stemmer(*find_language("german"))) return;
   check_marks("SCHEMA t TEXT", {{"roasting", "[Roasted], [roast], «[roasts]», roaster"}});
   OneDocument hash("LANGUAGE_FIELD l SCHEMA t TEXT u TEXT NOSTEM",
                    "t `Häuser haus` u `Häuser haus` l german");
