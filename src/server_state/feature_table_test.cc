@@ -51,6 +51,15 @@ TEST_CASE("features: a third row gives a new type a capability and an AOF format
   CHECK(log_formats_of(kLists | kModuleTypesFeature) == std::vector<uint16_t>{5, 99});
 }
 
+TEST_CASE("features: only rows of one release share an AOF format") {
+  FeatureRow row = kListsRow;
+  row.log_format = kFeatureRows[1].log_format;
+  CHECK_FALSE(accepts_third_row(row));
+  row.release = kFeatureRows[1].release;
+  row.refusal = "ERR a replica lacks lists: upgrade it to Cobnut 0.4.0 or later first";
+  CHECK(accepts_third_row(row));
+}
+
 TEST_CASE("features: a replica that lacks only the third row blocks only that feature") {
   const std::atomic<bool> is_replica{false};
   FeatureUse use(kThree, is_replica);

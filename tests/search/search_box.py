@@ -4,6 +4,7 @@ import html.parser
 import pathlib
 import re
 import shlex
+import shutil
 from typing import Any
 
 from tests.harness import HOST, Client, resp, until
@@ -120,7 +121,7 @@ def test_synonym_commands(fixture: SearchFixture) -> None:
 
 
 def test_synonyms_last(fixture: SearchFixture) -> None:
-    """synonyms survive FT.ALTER, aliases, both kinds of sync, the log, its compaction and dump.rdb"""
+    """synonyms survive FT.ALTER, aliases, both kinds of sync, the log and its compaction"""
     master = fixture.logged()
     early, client = fixture.replica(master, NO_MAPS), fixture.connect(master)
     run(client, [CREATE.split(), *DOCUMENTS])
@@ -132,14 +133,21 @@ def test_synonyms_last(fixture: SearchFixture) -> None:
     assert syncs_of(master) == (1, 1)
     late = fixture.replica(master, NO_MAPS, "--appendonly", "yes", "--save", "")
     check_synonyms(fixture.connect(early), "live")
-    early.order("REPLICAOF", "NO", "ONE")
-    early.order("SAVE")
-    check_synonyms(early.restart(early.kill))
     check_synonyms(fixture.connect(late))
     check_synonyms(master.restart(master.terminate))
     master.compact()
     check_synonyms(master.restart(master.kill), "live")
     assert log_format(master) >= 7 and log_format(late) >= 7
+
+
+def test_synonyms_in_a_dump(fixture: SearchFixture) -> None:
+    """dump.rdb has the synonyms, and a log that begins from it has their format"""
+    node, client = fixture.node()
+    run(client, [CREATE.split(), UPDATE.split(), *DOCUMENTS, ("SAVE",)])
+    check_synonyms(client := node.restart(node.kill))
+    client.ok("CONFIG SET appendonly yes")
+    node.await_compacted()
+    assert log_format(node) >= 7
 
 
 def test_synonyms_from_redis(fixture: SearchFixture) -> None:
@@ -175,7 +183,7 @@ def test_synonyms_in_a_cluster(fixture: SearchFixture) -> None:
 
 @long
 def test_synonyms_and_old_replica(fixture: SearchFixture) -> None:
-    """an --old-binary without synonyms keeps them off its master, cannot sync later, and refuses the log"""
+    """an --old-binary without synonyms keeps them off its master, cannot sync, refuses the log, and reads a dump"""
     program, master = fixture.old_release(), fixture.logged()
     old, client = fixture.replica(master, NO_MAPS, program=program), fixture.connect(master)
     run(client, [CREATE.split(), *DOCUMENTS])
@@ -187,11 +195,14 @@ def test_synonyms_and_old_replica(fixture: SearchFixture) -> None:
     master.restart(master.terminate).close()
     old.order("REPLICAOF", HOST, master.port)
     old.await_log("a replica lacks synonyms")
+    master.order("SAVE")
     master.kill()
     master.program = program
     master.start()
     assert master.await_exit() == 1 and "start the newer version" in master.log()
-    master.kill()
+    master.flags += ["--appendonly", "no"]
+    shutil.rmtree(pathlib.Path(master.folder, "log"))
+    assert found(master.restart(master.kill), "cobnut") == KEYS
 
 
 @long

@@ -58,8 +58,9 @@ struct Definition {
   bool skip_initial_scan = false;
   std::vector<Field> fields;
 
+  bool no_offsets = false, no_highlight = false;  // Either forbids snippets.
   // Only for FT.INFO.
-  bool no_offsets = false, no_highlight = false, no_fields = false, no_frequencies = false;
+  bool no_fields = false, no_frequencies = false;
   bool max_text_fields = false, index_all = false;
 
   bool covers(Bytes key) const {

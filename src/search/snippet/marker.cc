@@ -41,8 +41,8 @@ Bytes after_first_character(Bytes text) {
   return text;
 }
 
-// Finds the parts of a compound in the text. Lowering changes the sizes of characters, but not their
-// number. So it walks both forms side by side.
+// Finds the parts of a compound in the text. Lowering changes the sizes of characters, but not
+// their number. So it walks both forms side by side.
 class PartLocator {
  public:
   PartLocator() = default;

@@ -24,7 +24,7 @@ struct Summary {
 // Each clause may come several times, for different fields.
 struct SnippetOptions {
   static constexpr size_t kClausesMax = 64;
-  static constexpr size_t kMarkupBytesMax = 1024;  // of a tag or a separator
+  static constexpr size_t kMarkupBytesMax = 1024;  // for a tag or a separator
 
   std::vector<Highlight> highlights;
   std::vector<Summary> summaries;

@@ -283,7 +283,7 @@ class RowRewriter {
   const Definition& definition_;
   Budget& budget_;
   Marker marker_;
-  Language language_ = Language::kEnglish;  // of the current row
+  Language language_ = Language::kEnglish;  // the current row's language
 };
 
 }  // namespace

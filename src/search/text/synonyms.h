@@ -24,7 +24,7 @@ struct Synonym {
 class Synonyms {
  public:
   static constexpr size_t kTermsMax = 10'000;   // A term counts once for each of its groups.
-  static constexpr size_t kNameBytesMax = 256;  // of a term or a group
+  static constexpr size_t kNameBytesMax = 256;  // for a term or a group's id
 
   explicit Synonyms(std::vector<Synonym> all);  // REQUIRES: they are sorted
 

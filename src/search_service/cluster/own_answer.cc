@@ -62,7 +62,8 @@ bool require_replicas_with(SearchTask& task, FeatureSet features) {
   return refusal.empty();
 }
 
-// Equal digests mean equal synonyms, so no message has to carry them. Nothing: the request is right.
+// Equal digests mean equal synonyms, so no message has to carry them. Returns nothing if the
+// request has this node's synonyms already.
 std::optional<NodeRequest> with_own_synonyms(const NodeRequest& request,
                                              const IndexSet& index_set) {
   const IndexSet::Named* const named = request.is_query() ? index_set.find(request.index) : nullptr;
