@@ -484,7 +484,7 @@ const Metric kMetricTable[] = {
     {"Stats", "cobnut_proven_script_calls", kCounter, field<&Stats::proven_script_calls>,
      "calls of scripts that are proven to use only their KEYS"},
     {"Stats", "cobnut_unproven_script_calls", kCounter, field<&Stats::unproven_script_calls>,
-     "calls of unproven scripts and of functions"},
+     "calls of functions, of unproven scripts, and those that break a condition of a proof"},
     {"Stats", "cobnut_loop_turns", kCounter, field<&Stats::turns>,
      "event loop iterations of all threads"},
     {"Stats", "cobnut_batches", kCounter, field<&Stats::batches>,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <set>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/errors.h"
@@ -144,6 +145,18 @@ void load_functions(Interpreter& interpreter) {
   }
 }
 
+void log_proof(const KeyProof& proof, const std::string& sha) {
+  if (!proof.is_proven()) {
+    log::debug("script", "not proven to use only its KEYS: %.*s sha=%s line=%d",
+               static_cast<int>(proof.obstacle.size()), proof.obstacle.data(), sha.c_str(),
+               proof.line);
+  }
+  for (const ProofCondition& condition : proof.conditions) {
+    log::debug("script", "proven to use only its KEYS if %s sha=%s", condition.text().c_str(),
+               sha.c_str());
+  }
+}
+
 }  // namespace
 
 std::shared_ptr<const Script> script_to_call(Bytes sha) {
@@ -220,13 +233,10 @@ Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
   InterpreterLease interpreter;
   Result<KeyProof> proof = interpreter->compile(*script, command_table());
   if (!proof.ok()) return Error{"ERR Error compiling script (new function): " + proof.error()};
-  script->is_proven = proof->is_proven();
+  log_proof(*proof, script->sha);
+  script->is_always_proven = proof->is_proven() && proof->conditions.empty();
   script->calls_time = proof->calls_time;
-  if (!script->is_proven) {
-    log::debug("script", "not proven to use only its KEYS: %.*s sha=%s line=%d",
-               static_cast<int>(proof->obstacle.size()), proof->obstacle.data(),
-               script->sha.c_str(), proof->line);
-  }
+  script->conditions = std::move(proof->conditions);
   std::shared_ptr<const Script> added = script_store().add(std::move(*script), stays);
   if (added->id != id) interpreter->forget_script(id);  // it was there already
   return added;
@@ -281,6 +291,16 @@ void script_shards(const Server&, Args args, ShardSet& wanted) {
 }
 
 void script_change_shards(const Server&, Args, ShardSet& wanted) { wanted.add_all(); }
+
+bool meets_conditions(const Script& script, std::span<const Bytes> argv) {
+  const std::optional<int64_t> keys = parse_int(argv[2]);
+  const std::span<const Bytes> rest = argv.subspan(3);
+  if (!keys || *keys < 0 || std::cmp_greater(*keys, rest.size())) return false;
+  const std::span<const Bytes> arguments = rest.subspan(static_cast<size_t>(*keys));
+  return std::ranges::all_of(script.conditions, [&](const ProofCondition& condition) {
+    return condition.holds(arguments, command_table());
+  });
+}
 
 namespace {
 
@@ -397,7 +417,7 @@ void run_script(Context& cx, Args args, const Script& script) {
   if (!parsed) return;
   run_if_admitted(cx, args, RunningScript::Kind::kScript, script.sha, script.flags, parsed->keys,
                   [&](InterpreterLease& interpreter, ScriptHost& host) {
-                    count_script_call(cx, script.is_proven);
+                    count_script_call(cx, is_proven_call(script, args.argv()));
                     interpreter->run(script, parsed->keys, parsed->arguments, host, cx.reply);
                   });
 }

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -117,6 +118,13 @@ Result<Library> open_library(Bytes code, bool is_stored);
 void trim_interpreters();
 // Memory of the interpreters of all threads: compiled scripts, and what functions keep.
 size_t interpreter_bytes();
+
+// Whether this request of EVAL or its kin meets the conditions of the script's proof.
+bool meets_conditions(const Script& script, std::span<const Bytes> argv);
+// Whether the script uses only its KEYS in this request.
+inline bool is_proven_call(const Script& script, std::span<const Bytes> argv) {
+  return script.is_always_proven || (!script.conditions.empty() && meets_conditions(script, argv));
+}
 
 // The first step of EVAL and FCALL: MONITOR shows them ahead of the commands that they call.
 void show_script_to_monitors(const Context& cx, Args args);

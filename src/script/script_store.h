@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "base/mutex.h"
 #include "base/result.h"
+#include "script/proof/condition.h"
 
 namespace cobnut {
 
@@ -34,8 +35,10 @@ struct Script {
   std::string text;
   size_t body_at = 0;  // after the line that says the flags
   ScriptFlags flags;
-  bool is_proven = false;   // it uses only its KEYS (proof/key_proof.h)
-  bool calls_time = false;  // known only if it is proven
+  bool is_always_proven = false;  // each call uses only its KEYS (proof/key_proof.h)
+  bool calls_time = false;        // known only if there is a proof
+  // If there are any, a call whose ARGV meets them all uses only its KEYS.
+  std::vector<ProofCondition> conditions;
   Bytes body() const { return Bytes(text).substr(body_at); }
 };
 

@@ -46,19 +46,19 @@ bool evalsha_only_reads(std::span<const Bytes> argv) {
   return script != nullptr && script->flags.no_writes;
 }
 
-ScriptProof proof_of(const Script* script) {
-  if (script == nullptr || !script->is_proven) return ScriptProof::kNone;
+ScriptProof proof_of(const Script* script, std::span<const Bytes> argv) {
+  if (script == nullptr || !is_proven_call(*script, argv)) return ScriptProof::kNone;
   return script->calls_time ? ScriptProof::kKeysAndTime : ScriptProof::kKeys;
 }
 
 // A text that is too long for the thread's cache would be hashed twice for each call.
 ScriptProof eval_proof(std::span<const Bytes> argv) {
   if (argv[1].size() > ThreadCache<Script>::kNameBytesMax) return ScriptProof::kNone;
-  return proof_of(script_with_text(argv[1]).get());
+  return proof_of(script_with_text(argv[1]).get(), argv);
 }
 
 ScriptProof evalsha_proof(std::span<const Bytes> argv) {
-  return proof_of(script_to_call(argv[1]).get());
+  return proof_of(script_to_call(argv[1]).get(), argv);
 }
 
 // ---- SCRIPT

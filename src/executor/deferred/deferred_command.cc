@@ -45,8 +45,8 @@ void count_lease_loss(ClusterState& cluster) {
     cluster.lease_losses.fetch_add(1);
 }
 
-// A proof follows from the text of a script. So it also holds if the script is removed and loaded
-// again before it runs.
+// A proof follows from the text of a script and the arguments of its call. So it also holds if the
+// script is removed and loaded again before it runs.
 ScriptProof proof_of_scripts(const Request& request, const Options& options) {
   ScriptProof weakest = ScriptProof::kKeys;
   if (options.script_keys == ScriptKeys::kDeclared) return weakest;

@@ -14,6 +14,8 @@ enum class Kind : uint8_t {
   // Plain values give no access to tracked ones, so the proof may forget what they are.
   kKey,           // an element of KEYS
   kConstant,      // Bytecode::constants[index]
+  kPosition,      // the number `index`, which is at least 1
+  kArgument,      // ARGV[index], as the client has sent it
   kTableLibrary,  // `table`
   kReader,        // a function that only reads its arguments, and returns a string or a number
   kPairs,         // pairs or ipairs
@@ -25,6 +27,7 @@ enum class Kind : uint8_t {
   // The proof knows each variable that may hold a tracked value.
   kClosure,  // a closure of Bytecode::functions[index]
   kKeysTable,
+  kArgvTable,  // only in a proof with conditions: otherwise ARGV is plain
   kRedis,
   kRedisCall,  // redis.call or redis.pcall
   kUnknown,    // any value, plain or tracked
@@ -35,6 +38,8 @@ struct AbstractValue {
   uint16_t index = 0;
 
   bool is_plain() const { return kind <= Kind::kPlain; }
+  // Whether redis.call may get it in the place of a key.
+  bool is_declared() const { return kind == Kind::kKey || kind == Kind::kNil; }
   bool operator==(const AbstractValue&) const = default;
 };
 
@@ -51,6 +56,7 @@ struct AbstractList {
   AbstractValue rest;
 
   AbstractValue operator[](size_t i) const { return i < fixed.size() ? fixed[i] : rest; }
+  bool operator==(const AbstractList&) const = default;
 };
 
 }  // namespace cobnut::proof

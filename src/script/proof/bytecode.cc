@@ -49,6 +49,7 @@ Bytecode::Bytecode(lua_State* lua) {
   constexpr size_t kUsualBytes = 1000, kUsualConstants = 32;
   dump_.reserve(kUsualBytes);
   constants.reserve(kUsualConstants);
+  numbers.reserve(kUsualConstants);
   if (lua_dump(lua, append_to_dump, &dump_) != 0) return;
   if (!dump_.starts_with(Bytes(kDumpHeader, sizeof kDumpHeader))) return;
   unread_ = Bytes(dump_).substr(sizeof kDumpHeader);
@@ -90,7 +91,8 @@ void Bytecode::read_function() {
   for (size_t left = take_number<uint32_t>(); left > 0; left--) {
     const size_t type = take_number<uint8_t>();
     if (type == LUA_TBOOLEAN) take(1);
-    if (type == LUA_TNUMBER) take(sizeof(lua_Number));
+    numbers.push_back(type == LUA_TNUMBER ? element_at<lua_Number>(take(sizeof(lua_Number)), 0)
+                                          : 0);
     constants.push_back(type == LUA_TSTRING ? take_string() : Bytes());
   }
   for (size_t left = take_number<uint32_t>(); left > 0; left--) {

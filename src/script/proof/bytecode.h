@@ -94,6 +94,7 @@ class Bytecode {
   // Each comes before those that it contains. Empty: the dump is too long, or has another format.
   std::vector<Prototype> functions;
   std::vector<Bytes> constants;  // empty for those that are not strings
+  std::vector<double> numbers;   // like `constants`; 0 for those that are not numbers
 
  private:
   Bytes take(size_t bytes);

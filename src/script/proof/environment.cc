@@ -9,7 +9,7 @@ namespace {
 // Nothing that these lead to may return an environment, set a metatable or compile code.
 constexpr std::pair<Bytes, Kind> kKnownGlobals[] = {
     {"redis", Kind::kRedis},         {"KEYS", Kind::kKeysTable},
-    {"ARGV", Kind::kPlain},          {"server", Kind::kRedis},
+    {"ARGV", Kind::kArgvTable},      {"server", Kind::kRedis},
     {"tonumber", Kind::kPlain},      {"tostring", Kind::kPlain},
     {"ipairs", Kind::kPairs},        {"pairs", Kind::kPairs},
     {"next", Kind::kNext},           {"unpack", Kind::kUnpack},
@@ -57,8 +57,7 @@ bool are_keys_declared(const KeySpec& keys, const AbstractList& argv) {
     last = argv.rest.kind == Kind::kNil ? size + last : size + keys.first + keys.step;
   }
   for (int i = keys.first; i <= last; i += keys.step) {
-    const Kind kind = argv[static_cast<size_t>(i)].kind;
-    if (kind != Kind::kKey && kind != Kind::kNil) return false;
+    if (!argv[static_cast<size_t>(i)].is_declared()) return false;
   }
   return true;
 }
@@ -75,6 +74,7 @@ Kind kind_of_global(Bytes name) {
 Kind kind_of_field(Kind table, Bytes name) {
   if (table == Kind::kNil) return Kind::kNil;
   if (table == Kind::kKeysTable) return Kind::kKey;
+  if (table == Kind::kArgvTable) return Kind::kPlain;
   if (table == Kind::kRedis) return kind_of_redis_field(name);
   if (table == Kind::kTableLibrary && is_listed(kTableReaders, name)) return Kind::kReader;
   return AbstractValue{table}.is_plain() ? Kind::kPlain : Kind::kUnknown;
@@ -84,22 +84,26 @@ bool is_time_command(AbstractValue name, std::span<const Bytes> constants,
                      const CommandTable& commands) {
   if (name.kind != Kind::kConstant) return false;
   const CommandSpec* const spec = commands.find(constants[name.index]);
-  return spec != nullptr && spec->name == "time";
+  return spec != nullptr && is_time_command(*spec);
 }
 
 Bytes command_obstacle(const AbstractList& argv, std::span<const Bytes> constants,
                        const CommandTable& commands) {
   if (argv[0].kind == Kind::kNil) return {};  // no command runs
-  if (argv[0].kind != Kind::kConstant) return "the command is not a constant";
+  if (argv[0].kind != Kind::kConstant) return kComputedCommand;
   const CommandSpec* spec = commands.find(constants[argv[0].index]);
   if (spec == nullptr) return "the command is unknown";
   if (!spec->subcommands.empty()) {
     if (argv[1].kind != Kind::kConstant) return "the subcommand is not a constant";
     spec = CommandTable::subcommand(*spec, constants[argv[1].index]);
   }
-  if (!needs_only_its_keys(*spec)) return "the command may need more than its keys";
-  if (spec->keys.movable()) return "the command has movable keys";
-  return are_keys_declared(spec->keys, argv) ? Bytes() : "a key may not be from KEYS";
+  return row_obstacle(*spec, argv);
+}
+
+Bytes row_obstacle(const CommandSpec& spec, const AbstractList& argv) {
+  if (!needs_only_its_keys(spec)) return "the command may need more than its keys";
+  if (spec.keys.movable()) return "the command has movable keys";
+  return are_keys_declared(spec.keys, argv) ? Bytes() : "a key may not be from KEYS";
 }
 
 }  // namespace cobnut::proof

@@ -2,6 +2,9 @@
 // takes both ways at each branch. Passes repeat until one widens nothing that it may have read.
 #include "script/proof/key_proof.h"
 
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,6 +19,11 @@ namespace {
 // A step handles one instruction or one register. The limit grows with the script, as the time of
 // its compilation does. It also bounds the registers that are saved for jumps.
 constexpr size_t kStepsPerInstruction = 128;
+// Each call of the script checks all conditions of its proof.
+constexpr size_t kConditionsMax = 16;
+
+// A plain ARGV may be changed and passed on. A tracked one may not, and so it can name commands.
+enum class Argv : uint8_t { kPlain, kTracked };
 
 constexpr AbstractValue kAnyPlain{Kind::kPlain};
 constexpr Bytes kUnexpectedBytecode = "the bytecode is not understood";
@@ -45,8 +53,11 @@ struct FunctionSummary {
 
 class Prover {
  public:
-  Prover(const Bytecode& bytecode, const CommandTable& commands)
-      : bytecode_(bytecode), commands_(commands), summaries_(bytecode.functions.size()) {
+  Prover(const Bytecode& bytecode, const CommandTable& commands, Argv argv)
+      : bytecode_(bytecode),
+        commands_(commands),
+        argv_(argv),
+        summaries_(bytecode.functions.size()) {
     for (size_t i = 0; i < summaries_.size(); i++) {
       const Prototype& function = bytecode.functions[i];
       summaries_[i].parameters.resize(function.parameters);
@@ -61,6 +72,7 @@ class Prover {
   KeyProof prove() {
     do {
       needs_pass_ = false;
+      proof_.conditions.clear();  // the last pass sees each call with its widest arguments
       for (size_t i = 0; i < summaries_.size() && proof_.is_proven(); i++) {
         if (summaries_[i].is_created) walk(i);
       }
@@ -91,7 +103,7 @@ class Prover {
 
   // The walk ends after this instruction.
   void refuse(Bytes obstacle) {
-    if (proof_.is_proven()) proof_ = {obstacle, function_->line(pc_)};
+    if (proof_.is_proven()) proof_ = {.obstacle = obstacle, .line = function_->line(pc_)};
   }
 
   // Returns whether `into` has changed.
@@ -151,8 +163,12 @@ class Prover {
   }
 
   AbstractValue constant(size_t index) const {
-    if (constant_text(index).empty()) return kAnyPlain;
-    return {Kind::kConstant, static_cast<uint16_t>(function_->first_constant + index)};
+    const size_t at = function_->first_constant + index;
+    if (!constant_text(index).empty()) return {Kind::kConstant, static_cast<uint16_t>(at)};
+    const double number = bytecode_.numbers[at];
+    const bool is_position = number >= 1 && number <= UINT16_MAX && number == std::floor(number);
+    if (argv_ == Argv::kPlain || !is_position) return kAnyPlain;
+    return {Kind::kPosition, static_cast<uint16_t>(number)};
   }
 
   AbstractValue operand(size_t at) {
@@ -162,6 +178,8 @@ class Prover {
   // The value goes where the proof does not follow it, and may come back as any plain value.
   void escape(AbstractValue value) {
     if (value.is_plain()) return;
+    if (value.kind == Kind::kArgvTable)
+      return refuse("a command is not a constant, and ARGV may be changed or passed on");
     if (value.kind != Kind::kClosure)
       return refuse("KEYS, redis or redis.call may be changed or passed on");
     pass_parameters(value, {.rest = kAnyPlain});
@@ -207,6 +225,20 @@ class Prover {
     escape(arguments, parameters.size());  // into `...`
   }
 
+  void call_command(const AbstractList& argv) {
+    if (argv[0].kind == Kind::kArgument) return require(ProofCondition(argv));
+    const Bytes obstacle = command_obstacle(argv, bytecode_.constants, commands_);
+    if (!obstacle.empty()) refuse(obstacle);
+    proof_.calls_time |= is_time_command(argv[0], bytecode_.constants, commands_);
+  }
+
+  void require(ProofCondition condition) {
+    std::vector<ProofCondition>& conditions = proof_.conditions;
+    if (!proof_.is_proven() || std::ranges::find(conditions, condition) != conditions.end()) return;
+    if (conditions.size() == kConditionsMax) return refuse("too many commands come from ARGV");
+    conditions.push_back(std::move(condition));
+  }
+
   // Returns the results. Each level of recursion takes one of at most 250 arguments.
   AbstractList call(AbstractValue callee, AbstractList arguments) {
     const AbstractValue first = arguments[0];
@@ -229,12 +261,9 @@ class Prover {
         arguments.fixed.erase(arguments.fixed.begin());
         escape(call(first, std::move(arguments)));
         break;
-      case Kind::kRedisCall: {
-        const Bytes obstacle = command_obstacle(arguments, bytecode_.constants, commands_);
-        if (!obstacle.empty()) refuse(obstacle);
-        proof_.calls_time |= is_time_command(first, bytecode_.constants, commands_);
+      case Kind::kRedisCall:
+        call_command(arguments);
         break;
-      }
       default:
         if (!callee.is_plain()) refuse("the called function is not known");
         escape(arguments);
@@ -247,10 +276,12 @@ class Prover {
   AbstractValue global(Bytes name) {
     const Kind kind = kind_of_global(name);
     if (kind == Kind::kUnknown) refuse("the global is not known to be safe");
-    return {kind};
+    return {kind == Kind::kArgvTable && argv_ == Argv::kPlain ? Kind::kPlain : kind};
   }
 
   AbstractValue field(AbstractValue table, AbstractValue index) {
+    if (table.kind == Kind::kArgvTable && index.kind == Kind::kPosition)
+      return {Kind::kArgument, index.index};
     escape(index);
     const Bytes name = index.kind == Kind::kConstant ? bytecode_.constants[index.index] : Bytes();
     const Kind kind = kind_of_field(table.kind, name);
@@ -381,6 +412,7 @@ class Prover {
 
   const Bytecode& bytecode_;
   const CommandTable& commands_;
+  const Argv argv_;
   std::vector<FunctionSummary> summaries_;  // like Bytecode::functions
   size_t steps_ = 0, steps_max_ = 0;
   bool needs_pass_ = false;
@@ -402,7 +434,10 @@ namespace cobnut {
 KeyProof prove_keys(lua_State* lua, const CommandTable& commands) {
   const proof::Bytecode bytecode(lua);
   if (bytecode.functions.empty()) return {.obstacle = "the bytecode is too long or not understood"};
-  return proof::Prover(bytecode, commands).prove();
+  KeyProof result = proof::Prover(bytecode, commands, proof::Argv::kPlain).prove();
+  if (result.obstacle == proof::kComputedCommand)
+    result = proof::Prover(bytecode, commands, proof::Argv::kTracked).prove();
+  return result;
 }
 
 }  // namespace cobnut
