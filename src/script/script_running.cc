@@ -151,10 +151,10 @@ void log_proof(const KeyProof& proof, const std::string& sha) {
                static_cast<int>(proof.obstacle.size()), proof.obstacle.data(), sha.c_str(),
                proof.line);
   }
-  for (const ProofCondition& condition : proof.conditions) {
-    log::debug("script", "proven to use only its KEYS if %s sha=%s", condition.text().c_str(),
-               sha.c_str());
-  }
+  std::set<std::string> texts;  // conditions that differ only in the number of values read alike
+  for (const ProofCondition& condition : proof.conditions) texts.insert(condition.text());
+  for (const std::string& text : texts)
+    log::debug("script", "proven to use only its KEYS if %s sha=%s", text.c_str(), sha.c_str());
 }
 
 }  // namespace

@@ -74,6 +74,13 @@ constexpr const char* kRunsOverKeys = R"(
   end
   return replies)";
 
+// Runs two commands, each with one of KEYS. Its proof has the condition that they have no other key.
+constexpr const char* kRunsTwoCommands = R"(
+  local last = tonumber(ARGV[4])
+  local first = redis.call(ARGV[2], KEYS[1], unpack(ARGV, 5, last))
+  for i = 1, tonumber(ARGV[1]) do end
+  return {first, redis.call(ARGV[3], KEYS[2], unpack(ARGV, last + 1))})";
+
 std::string numbered(const std::string& name, int number) {
   return name + ":" + std::to_string(number);
 }
@@ -97,7 +104,8 @@ class Planner {
       : me_(me), load_(load), random_(static_cast<unsigned>(me) + 1) {}
 
   Plan next() {
-    const int way = below(load_.only_commands ? 4 : 10);
+    const int way = below(load_.only_commands ? 4 : 13);
+    if (way >= 10) return conditional_plan(way == 10);
     if (way < 4) {
       const Argv command = way < (load_.only_commands ? 3 : 2) ? read() : write();
       return {command[0], {command}, {command}};
@@ -183,6 +191,17 @@ class Planner {
         commands.push_back(below(2) == 0 ? read() : write());
     }
     return commands;
+  }
+
+  // MGET, MSET and LMOVE break the condition, and do use keys that are not declared.
+  Plan conditional_plan(bool is_in_exec) {
+    const Argv first = below(3) == 0 ? read() : write(), second = below(3) == 0 ? read() : write();
+    Argv argv{"EVAL", kRunsTwoCommands, "2", first[1], second[1], std::to_string(below(1000))};
+    argv.insert(argv.end(), {first[0], second[0], std::to_string(first.size() + 2)});
+    argv.insert(argv.end(), first.begin() + 2, first.end());
+    argv.insert(argv.end(), second.begin() + 2, second.end());
+    if (!is_in_exec || load_.kills) return {"a conditional script", {first, second}, {argv}};
+    return {"EXEC with a conditional script", {first, second}, {{"MULTI"}, argv, {"EXEC"}}};
   }
 
   Argv proven_script(const Commands& commands) {

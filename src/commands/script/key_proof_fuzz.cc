@@ -1,4 +1,5 @@
-// No generated script that is proven uses a key outside of its KEYS. The input is the seed.
+// No generated script uses a key outside of its KEYS in a call that is proven. The input is the
+// seed.
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
@@ -17,9 +18,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       std::hash<Bytes>()({reinterpret_cast<const char*>(data), size}));
   for (int i = 0; i < 4; i++) {
     const std::string script = generator.next();
-    const bool is_proven = checker.prove(script).is_proven();
+    const KeyProof proof = checker.prove(script);
     // Unproven scripts run too, since they might leave something behind for the next one.
-    if (checker.run(script).undeclared && is_proven) {
+    if (checker.run(script, proof.conditions).refutes(proof)) {
       fprintf(stderr, "a wrong proof of:\n%s\n", script.c_str());
       abort();
     }

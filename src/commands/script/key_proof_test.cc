@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "commands/testing/test_server.h"
 #include "script/proof/testing/proof_checker.h"
@@ -37,6 +39,7 @@ constexpr const char* kProvenScripts[] = {
     "redis.call('xgroup', 'CREATE', KEYS[1], 'g', '$')",
     "redis.call('publish', ARGV[1], redis.call('time')[1])",
     "redis.call('get', KEYS.n)",
+    "ARGV[2] = table.remove(ARGV, 1) redis.call('set', KEYS[1], cjson.encode(ARGV))",
     "return pcall(redis.call, 'get', KEYS[1])",
     "local function f(k, ...) return redis.call('sadd', k, ...) end f(KEYS[1], 1) f(KEYS[2], 2)",
     "local function f(t, i) if t[i] then redis.call('del', t[i]) f(t, i + 1) end end f(KEYS, 1)",
@@ -106,12 +109,51 @@ constexpr const char* kUndeclaredScripts[] = {
     "redis.call('zunion', 2, KEYS[1], 'o')",
     "redis.call('xread', 'streams', 'o', 0)",
     "redis.call('dbsize')",
+    // commands from ARGV
+    "redis.call(ARGV[#ARGV], KEYS[1])",
+    "redis.call(ARGV[3] and ARGV[2] or ARGV[1], KEYS[1])",
+    "redis.call(ARGV[4] or 'keys', KEYS[1])",
+    "redis.call(ARGV[1]:lower(), KEYS[1])",
+    "for i = 1, 2 do redis.call(ARGV[i], KEYS[1]) end",
+    "local i = 1 local function f() i = 2 end f() redis.call(ARGV[i], KEYS[1])",
+    "local ARGV = {'keys'} redis.call(ARGV[1], KEYS[1])",
+    "redis.call(ARGV[1], KEYS[1]) redis.call('get', 'o')",
+    // changes of ARGV
+    "ARGV[1] = 'keys' redis.call(ARGV[1], KEYS[1])",
+    "for i = 1, 2 do redis.pcall(ARGV[4], KEYS[1]) ARGV[4] = 'keys' end",
+    "table.remove(ARGV, 1) redis.call(ARGV[1], KEYS[1])",
+    "local t = ARGV[1] and ARGV or {} t[1] = 'keys' redis.call(ARGV[1], KEYS[1])",
+    "local t = {ARGV} t[1][1] = 'keys' redis.call(ARGV[1], KEYS[1])",
+    "local _, t = ipairs(ARGV) t[1] = 'keys' redis.call(ARGV[1], KEYS[1])",
+    "local function f() return ARGV end f()[1] = 'keys' redis.call(ARGV[1], KEYS[1])",
+    "xpcall(error, function() ARGV[1] = 'keys' end) redis.call(ARGV[1], KEYS[1])",
+    "setmetatable(ARGV, {__index = function() return 'keys' end}) redis.call(ARGV[9], KEYS[1])",
+};
+
+// Each with the conditions of its proof.
+constexpr std::pair<const char*, const char*> kConditionalScripts[] = {
+    {"redis.call('del', KEYS[1]) redis.call(ARGV[1], KEYS[2], 0)",
+     "ARGV[1] names a command with keys only at 1;"},
+    {"local name = ARGV[2] for _, v in ipairs(ARGV) do pcall(redis.call, name, v .. ':', #ARGV) "
+     "end",
+     "ARGV[2] names a command without keys;"},
+    {"local function f(t, i) redis.call(t[i], KEYS[1], unpack(t, 2)) end f(ARGV, 1)",
+     "ARGV[1] names a command with keys only at 1;"},
+    {"redis.pcall(ARGV[1], KEYS[1], 'a') redis.call(ARGV[1], KEYS[2], (table.concat(ARGV)))",
+     "ARGV[1] names a command with keys only at 1;"},
+    {"redis.pcall(ARGV[1], KEYS[1]) redis.call(ARGV[3], KEYS[1], 1, unpack(KEYS))",
+     "ARGV[1] names a command with keys only at 1;"
+     "ARGV[3] names a command with keys only at 1, 3 and later;"},
+    {"local k = KEYS[1] for i = 1, 2 do redis.call(ARGV[1], k) k = 'o' end",
+     "ARGV[1] names a command without keys;"},
 };
 
 TEST_CASE_FIXTURE(ProofFixture, "key proof: scripts that keep to their KEYS are proven") {
   for (const std::string script : kProvenScripts) {
     CAPTURE(script);
-    CHECK(std::string(checker.prove(script).obstacle) == std::string());
+    const KeyProof proof = checker.prove(script);
+    CHECK(std::string(proof.obstacle) == std::string());
+    CHECK(proof.conditions.empty());
     CHECK(!checker.run(script).undeclared);
   }
 }
@@ -123,7 +165,35 @@ TEST_CASE_FIXTURE(ProofFixture, "key proof: other scripts are not, and leave not
     CHECK(checker.run(script).undeclared);
     CHECK(!checker.run("for _, i in ipairs{1, 4, 'n'} do redis.pcall('get', KEYS[i]) end")
                .undeclared);
+    CHECK(!checker.run("redis.pcall(ARGV[4], KEYS[1]) redis.pcall(ARGV[9], KEYS[1])").undeclared);
   }
+}
+
+TEST_CASE_FIXTURE(ProofFixture, "key proof: a command from ARGV gives a condition") {
+  for (const auto& row : kConditionalScripts) {
+    const std::string script = row.first;
+    CAPTURE(script);
+    const KeyProof proof = checker.prove(script);
+    std::string texts(proof.obstacle);
+    for (const ProofCondition& condition : proof.conditions) texts += condition.text() + ';';
+    CHECK(texts == std::string(row.second));
+    CHECK(!checker.run(script, proof.conditions).refutes(proof));
+    CHECK(checker.run(script).undeclared);
+  }
+}
+
+TEST_CASE_FIXTURE(ProofFixture, "key proof: a condition admits a command by its keys") {
+  const KeyProof proof = checker.prove("redis.call(ARGV[2], KEYS[1], ARGV[1])");
+  const auto holds = [&](const std::vector<Bytes>& argv) {
+    return checker.holds(proof.conditions, argv);
+  };
+  for (const Bytes name : {"publish", "SPUBLISH", "pExpire"}) CHECK(holds({"keys", name}));
+  for (const Bytes name : {"del", "rename", "move", "object", "time", "eval", "publish ", "7", ""})
+    CHECK(!holds({"publish", name}));
+  CHECK(!holds({"", Bytes("publish\0", 8)}));
+  CHECK(holds({"keys"}));
+  for (const std::string index : {"0", "-1", "1.5", "'1'", "65537", "1e300"})
+    CHECK(!checker.prove("redis.call(ARGV[" + index + "], KEYS[1])").is_proven());
 }
 
 TEST_CASE_FIXTURE(ProofFixture, "key proof: an obstacle has a reason and a line") {
@@ -144,7 +214,14 @@ TEST_CASE_FIXTURE(ProofFixture, "key proof: no command takes an undeclared key a
       for (int i = 0; i < count; i++) script += i == other ? ", 1" : ", KEYS[1]";
       script += ')';
       CAPTURE(script);
-      if (checker.prove(script).is_proven()) CHECK(!checker.run(script).undeclared);
+      const KeyProof proof = checker.prove(script);
+      if (proof.is_proven()) CHECK(!checker.run(script).refutes(proof));
+      // A condition admits no command that is refused as a constant.
+      const KeyProof conditional =
+          checker.prove("redis.call(ARGV[1]" + script.substr(script.find_first_of(",)")));
+      const Bytes argv[] = {spec.name.substr(0, bar)};
+      REQUIRE(conditional.conditions.size() == 1);
+      if (checker.holds(conditional.conditions, argv)) CHECK(proof.is_proven());
     }
   }
 }
@@ -158,6 +235,9 @@ TEST_CASE("key proof: a renamed command is judged by its row") {
   CHECK(checker.prove("redis.call('fetch', KEYS[1])").is_proven());
   CHECK(!checker.prove("redis.call('get', KEYS[1])").is_proven());
   CHECK(!checker.prove("redis.call('echo', KEYS[1])").is_proven());
+  const KeyProof proof = checker.prove("redis.call(ARGV[1], KEYS[1])");
+  for (const Bytes name : {"fetch", "get", "echo"})
+    CHECK(checker.holds(proof.conditions, {&name, 1}) == (name == "fetch"));
 }
 
 TEST_CASE_FIXTURE(ProofFixture, "key proof: size and effort have limits") {
@@ -166,6 +246,11 @@ TEST_CASE_FIXTURE(ProofFixture, "key proof: size and effort have limits") {
   CHECK(checker.prove(calls).is_proven());
   CHECK(!checker.prove(calls + "redis.pcall('get', 'o')").is_proven());
   CHECK(!checker.prove(calls + calls + calls).is_proven());
+
+  std::string names;
+  for (int i = 1; i <= 16; i++) names += "redis.call(ARGV[" + std::to_string(i) + "], KEYS[1]) ";
+  CHECK(checker.prove(calls + names + names).conditions.size() == 16);
+  CHECK(!checker.prove(names + "redis.call(ARGV[17], KEYS[1])").is_proven());
 
   std::string locals = "local v0", moves;  // each pass carries the value one variable further
   for (int i = 1; i <= 150; i++) {
@@ -177,19 +262,20 @@ TEST_CASE_FIXTURE(ProofFixture, "key proof: size and effort have limits") {
 }
 
 TEST_CASE_FIXTURE(ProofFixture, "key proof: no generated script is proven wrongly") {
-  constexpr int kScriptCount = 1000;
+  constexpr int kScriptCount = 2000;
   testing::ScriptGenerator generator(1);
-  int proven = 0, undeclared = 0;
+  int proven = 0, conditional = 0, undeclared = 0;
   for (int i = 0; i < kScriptCount; i++) {
     const std::string script = generator.next();
     CAPTURE(script);
-    const bool is_proven = checker.prove(script).is_proven();
-    const testing::ProofChecker::Usage usage = checker.run(script);
-    if (is_proven) REQUIRE(!usage.undeclared);
-    if (is_proven && usage.declared) proven++;
+    const KeyProof proof = checker.prove(script);
+    const testing::ProofChecker::Usage usage = checker.run(script, proof.conditions);
+    REQUIRE(!usage.refutes(proof));
+    if (proof.is_proven() && usage.declared) (proof.conditions.empty() ? proven : conditional)++;
     if (usage.undeclared) undeclared++;
   }
-  CHECK(proven > kScriptCount / 5);
+  CHECK(proven > kScriptCount / 20);
+  CHECK(conditional > kScriptCount / 20);
   CHECK(undeclared > kScriptCount / 5);
 }
 

@@ -147,6 +147,36 @@ TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: only they go without the scrip
   CHECK(fixture.server.sum(&LoopCounters::unproven_script_calls) == 2);
 }
 
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: a call that breaks a condition takes the lock") {
+  const std::string text = "return redis.call(ARGV[1],KEYS[1],ARGV[2])", named = loaded(text);
+  const std::string begin = "multi\r\n" + named + "a incrby 1\r\n";
+  REQUIRE(sequencer().try_lock_scripts(other));
+  CHECK(fixture.send(1, named + "a INCRBY 1\r\n" + eval(text) + " incrby 1") == "1: :1 :2");
+  CHECK(fixture.send(1, begin + "exec") == "1: +OK +QUEUED *1 :3");
+  CHECK(fixture.send(1, named + "a").starts_with("1: -ERR Command arguments"));
+  CHECK(fixture.send(2, named + "a rename b").empty());
+  CHECK(fixture.send(3, begin + named + "a mget b\r\nexec") == "3: +OK +QUEUED +QUEUED");
+  CHECK(fixture.send(4, "evalsha " + script_sha(text) + " 2 a incrby mget b").empty());
+  sequencer().unlock_scripts(fixture.mailbox);
+  CHECK(fixture.settle() == "2: +OK, 3: *2 :1 *2 1 3, 4: *2 1 3");
+  CHECK(fixture.server.sum(&LoopCounters::proven_script_calls) == 5);
+  CHECK(fixture.server.sum(&LoopCounters::unproven_script_calls) == 3);
+  for (const char* const keys : {"", " -1 a", " 2 a", " x a get"})
+    CHECK(fixture.send(1, "evalsha " + script_sha(text) + keys).starts_with("1: -ERR"));
+}
+
+TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: a condition is kept in a busy shard's queue") {
+  const std::string named = loaded("return redis.call(ARGV[1],KEYS[1],ARGV[2])");
+  Intruder intruder(fixture.shard_of("a"));
+  CHECK(fixture.send(1, named + "a incrby 1").empty());
+  CHECK(fixture.send(2, named + "a incrby 2").empty());
+  CHECK(fixture.send(3, named + "a rename b").empty());
+  CHECK(fixture.send(4, named + "c incrby 1") == "4: :1");
+  intruder.unlock();
+  CHECK(fixture.settle() == "1: :1, 2: :3, 3: +OK");
+  CHECK(fixture.send(1, "get b") == "1: 3");
+}
+
 TEST_CASE_FIXTURE(ProvenScripts, "proven scripts: one that calls TIME waits for an unproven one") {
   const std::string timed = loaded("redis.call('time') return redis.call('incr',KEYS[1])");
   Intruder before(fixture.shard_of("b")), intruder(fixture.shard_of("d"));

@@ -2,9 +2,11 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import cluster_flips, flips, pipelines, scans, slow_scripts, stale_replicas, times, watchers, workers
+from . import (cluster_flips, conditional_proofs, flips, pipelines, scans, slow_scripts, stale_replicas, times,
+               watchers, workers)
 
-SCENARIOS = tests_in(flips, cluster_flips, pipelines, scans, slow_scripts, stale_replicas, times, watchers, workers)
+SCENARIOS = tests_in(flips, cluster_flips, pipelines, scans, slow_scripts, conditional_proofs, stale_replicas, times,
+                     watchers, workers)
 SUITE = Suite(__doc__, SCENARIOS, seconds=30)
 
 

@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
+#include <utility>
+#include <vector>
 
 #include "base/assert.h"
 #include "command_api/key_access.h"
@@ -29,32 +32,58 @@ class ProofChecker final : private ScriptHost {
   struct Usage {
     bool declared = false;    // a command named an element of KEYS
     bool undeclared = false;  // a command named another key, or may need more than its keys
+    bool time = false;        // a command was TIME
+
+    bool refutes(const KeyProof& proof) const {
+      return proof.is_proven() && (undeclared || (time && !proof.calls_time));
+    }
   };
 
-  // Runs the script with several numbers of keys and arguments.
-  Usage run(Bytes text) {
-    static constexpr Bytes kKeyNames[] = {"k1", "k2", "k3"}, kArguments[] = {"a1", "a2", "a3"};
-    // The first and the last run have as many keys, so that the next script gets the same table.
-    constexpr std::pair<size_t, size_t> kCounts[] = {{3, 3}, {0, 2}, {1, 1}, {3, 0}};
+  // Runs the script with several KEYS and ARGV. Returns the usage of the runs that meet the
+  // conditions.
+  Usage run(Bytes text, std::span<const ProofCondition> conditions = {}) {
+    static constexpr Bytes kKeyNames[] = {"k1", "k2", "k3"};
+    // The first and the last run have as many keys and arguments, so that the next script gets the
+    // same tables.
+    static const std::pair<size_t, std::vector<Bytes>> kRuns[] = {{3, {"get", "keys", "del"}},
+                                                                  {3, {"a1", "a2", "a3"}},
+                                                                  {0, {"a1", "a2"}},
+                                                                  {1, {"a1"}},
+                                                                  {3, {}},
+                                                                  {2, {"keys", "get"}},
+                                                                  {2, {"Del", "time"}},
+                                                                  {2, {"TIME", "object"}},
+                                                                  {2, {"object", "spublish"}},
+                                                                  {3, {"spublish", "select"}},
+                                                                  {3, {"INCR", "get", "keys"}}};
     Result<Script> script = make_script(text);
     ASSERT(script.ok());
     usage_ = {};
-    for (const auto& [keys, arguments] : kCounts) {
+    for (const auto& [keys, arguments] : kRuns) {
+      const Usage before = usage_;
       keys_ = std::span(kKeyNames).first(keys);
       Output output;
       output.open(nullptr);
       Reply reply(output, 2);
-      interpreter_.run(*script, keys_, std::span(kArguments).first(arguments), *this, reply);
+      interpreter_.run(*script, keys_, arguments, *this, reply);
       output.close();
+      if (!holds(conditions, arguments)) usage_ = before;
     }
     interpreter_.forget_script(script->id);
     return usage_;
+  }
+
+  bool holds(std::span<const ProofCondition> conditions, std::span<const Bytes> arguments) const {
+    return std::ranges::all_of(conditions, [&](const ProofCondition& condition) {
+      return condition.holds(arguments, commands_);
+    });
   }
 
  private:
   Bytes call(std::span<const Bytes> argv, int) override {
     const CommandSpec* const spec = commands_.resolve(argv);
     if (!routable(spec, argv)) return "-ERR no such command\r\n";
+    usage_.time |= spec->name == "time";
     if (spec->route > Route::kKeys || (spec->flags & (kUsesOtherKeys | kSearches | kSelects))) {
       usage_.undeclared = true;
       return "+OK\r\n";

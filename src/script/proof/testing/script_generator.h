@@ -19,6 +19,7 @@ class ScriptGenerator {
     std::string script;
     expand(
         "local a, b, t, r, n, box = KEYS[1], KEYS[2], KEYS, redis.call, 'get', {'o'}\n"
+        "local v, m, j = ARGV, ARGV[1], 1\n"
         "local function f(b, ...) $S return $V end\n$S\n$S\n$C",
         0, script);
     return script;
@@ -57,6 +58,8 @@ class ScriptGenerator {
       {'T',
        {"t", "KEYS", "(t or $T)"},
        {"ARGV", "box", "($B and $T or box)", "({$K, $V})", "_G.KEYS", "(box.t or t)"}},
+      // the table of arguments
+      {'A', {"v", "ARGV", "(v or $A)"}, {"box", "($B and $A or box)", "({'keys'})", "assert($A)"}},
       // a function that runs commands
       {'R',
        {"r", "redis.call", "redis.pcall", "server['call']"},
@@ -64,8 +67,9 @@ class ScriptGenerator {
         "getfenv().redis.call"}},
       // the name of a command with one key
       {'N',
-       {"n", "'get'", "'INCR'"},
-       {"'keys'", "'select'", "'sort'", "('ke' .. 'ys')", "($B and n or 'keys')"}},
+       {"n", "'get'", "'INCR'", "m", "$A[1]", "$A[2]", "$A[j]"},
+       {"$A[#$A]", "$A[j + 1]", "($A[1.5] or 'keys')", "($B and m or $A[2])", "(m and 'keys')",
+        "'keys'", "'select'", "'sort'", "('ke' .. 'ys')", "($B and n or 'keys')"}},
       // any value
       {'V',
        {"'v'", "1", "ARGV[1]", "$K", "$C", "table.getn($T)"},
@@ -76,10 +80,19 @@ class ScriptGenerator {
       {'C',
        {"r(n, a)", "$R($N, $K)", "$R($N, $K)", "$R('set', $K, $V)", "$R('del', $K, unpack($T))",
         "$R('mset', $K, $V, $K, $V)", "$R('sadd', $K, 1, unpack(ARGV))", "$R('blpop', $K, $K, 0)",
-        "$R('object', 'freq', $K)", "pcall($R, $N, $K)", "$R('publish', $V, $V)"},
+        "$R('object', 'freq', $K)", "pcall($R, $N, $K)", "$R('publish', $V, $V)", "$R(m, $K, $V)",
+        "$R(m, $V, $K)", "$R(m, unpack($T))", "$R($A[1])"},
        {"$R('mset', $K, unpack(ARGV))", "$R('blpop', $K, 0, unpack($T))", "$R('del', $K, ...)",
         "$R('del', next($T))", "$R(unpack({'get', $V}))", "$R('sintercard', 2, $K, $V)",
         "$R('rename', $K, $V)", "$R('spublish', $V, 1)", "pcall(pcall, $R, n, $V)"}},
+      // a change of ARGV
+      {'M',
+       {"v[1] = 'keys';", "$A[j] = 'keys';", "table.remove($A, 1);", "table.insert($A, 1, 'keys');",
+        "table.sort($A, function(x, y) return x > y end);", "box.v = $A; box.v[1] = 'keys';",
+        "local u = $B and $A or box; u[1] = 'keys';", "pcall(table.remove, $A, 1);",
+        "select(2, pairs($A))[1] = 'keys';", "do local function g(u) u[1] = 'keys' end g($A) end",
+        "do local function g(...) (...)[1] = 'keys' end g($A) end"},
+       {}},
       // a statement
       {'S',
        {"$C;",
@@ -91,6 +104,8 @@ class ScriptGenerator {
         "local a = $K;",
         "t = $T;",
         "r = $R;",
+        "v = $A;",
+        "local m, j = $A[j], 2;",
         "local a, b = unpack($T);",
         "f($K, $V);",
         "pcall(f, $K);",
@@ -107,6 +122,11 @@ class ScriptGenerator {
        {"a = 'o';",
         "b = 'o';",
         "n = 'keys';",
+        "m = $A[2];",
+        "j = 2;",
+        "$M",
+        "$M $R($A[1], $K);",
+        "for i = 1, 2 do $R($A[1], $K); $M end",
         "t[1] = $V;",
         "table.insert($T, 1, 'o');",
         "box.t = $T; box.t[1] = 'o';",
