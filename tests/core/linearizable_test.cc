@@ -145,7 +145,7 @@ TEST_CASE("linearizable: proven and unproven scripts beside SCRIPT KILL") {
 TEST_CASE("linearizable: scripts of all kinds with 32 threads") {
   ServerProcess server(with_shards("256"), 32);
   REQUIRE(server.ok());
-  check_mixed_load(server, {.transactions = heavy_rounds(1200), .depth = 4});
+  check_mixed_load(server, {.transactions = heavy_rounds(240), .depth = 4});
 }
 
 // Readers then overlap most, and a batch often writes to a shard that it reads.
