@@ -74,7 +74,7 @@ constexpr const char* kRunsOverKeys = R"(
   end
   return replies)";
 
-// Runs two commands, each with one of KEYS. Its proof has the condition that they have no other key.
+// Runs two commands, each with one of KEYS. Its proof requires that they have no other key.
 constexpr const char* kRunsTwoCommands = R"(
   local last = tonumber(ARGV[4])
   local first = redis.call(ARGV[2], KEYS[1], unpack(ARGV, 5, last))

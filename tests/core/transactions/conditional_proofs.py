@@ -1,6 +1,5 @@
 """Scripts that take a command from ARGV. Each call runs in parallel or serially, as its arguments decide."""
 from tests.harness import HOST, Fixture, Server
-from tests.harness.requests import Request
 
 from .paused import NEVER_BUSY, paused
 
@@ -26,7 +25,7 @@ def test_conditions_with_32_threads(fixture: Fixture) -> None:
             subscriber.call("SUBSCRIBE", f"channel{k}")
             node.ask("RPUSH", f"channel{k}", *range(len(clients) * depth))
         # The last way moves an element to a key that the call has not declared.
-        ways: list[Request] = [("PUBLISH",), ("publish",), ("SPUBLISH",), ("RPOPLPUSH", "moved")]
+        ways: list[tuple[str, ...]] = [("PUBLISH",), ("publish",), ("SPUBLISH",), ("RPOPLPUSH", "moved")]
         plans = [[((me + i) % counters, ways[(me // counters + i // counters) % len(ways)]) for i in range(depth)]
                  for me in range(len(clients))]
         for client, plan in zip(clients, plans):
