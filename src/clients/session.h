@@ -66,6 +66,9 @@ class Session : public SessionState {
     kOff,
     kSkipNext,  // the reply to the next command is dropped
     kSkip,      // the reply to the command that runs now is dropped
+    // The reply to EXEC is sent as it is. Its queue has asked for kOff or kSkipNext after that.
+    kOffAfterExec,
+    kSkipAfterExec,
   };
   ReplyMode replies() const { return replies_; }
   void set_replies(ReplyMode replies) {
@@ -113,8 +116,9 @@ class Session : public SessionState {
   enum class TrackedReads : uint8_t { kNone, kAll, kOptIn, kOptOut };
   TrackedReads tracked_reads() const { return tracked_reads_; }
   void set_tracked_reads(TrackedReads tracked_reads) {
+    const bool keeps_choice = has_chosen_next_ && tracked_reads == tracked_reads_;
     tracked_reads_ = tracked_reads;
-    choose_next(false);
+    choose_next(keeps_choice);
   }
   bool has_chosen_next() const { return has_chosen_next_; }
   void choose_next(bool chosen) {  // to note it (OPTIN), or not to (OPTOUT)

@@ -29,9 +29,8 @@ void end_multi(Session& session) {
   show_watched(session);
 }
 
-void run_one(Context& cx, const Transaction::Queued& queued) {
+void run_one(Context& cx, const Transaction::Queued& queued, Output& output) {
   Session& session = *cx.session;
-  Output& output = cx.reply.output();
   const Request request{&session, queued.spec, queued.args};
   const size_t written = output.written();
   Call call(cx.server, request, session.client, Call::locks_of(cx), output);
@@ -40,6 +39,39 @@ void run_one(Context& cx, const Transaction::Queued& queued) {
   if (home == nullptr) return;
   call.account(home->clock);
   if (home->clock.weighs()) home->clock.weigh(request, outcome, output.written() - written);
+}
+
+// Runs a command after CLIENT REPLY OFF. Only a CLIENT REPLY ON and the confirmations of
+// subscriptions reach the client.
+void run_one_silenced(Context& cx, const Transaction::Queued& queued) {
+  constexpr uint64_t kConfirms = kPubsub | kWhileSubscribed;
+  constexpr size_t kDroppedBytesMax = 64 * 1024;  // the rest of a dropped reply is not even stored
+  if ((queued.spec->flags & kConfirms) == kConfirms) return run_one(cx, queued, cx.reply.output());
+  Output reply;
+  reply.set_limit(kDroppedBytesMax);
+  reply.open(nullptr);
+  run_one(cx, queued, reply);
+  reply.close();
+  if (cx.session->replies() == Session::ReplyMode::kOn) cx.reply.output().append(reply.joined());
+}
+
+// Runs a queue that may have CLIENT REPLY. As on Redis, OFF and ON apply from their place in the
+// queue, and SKIP applies to the request after EXEC. So the array may have fewer elements than its
+// header says. Redisson completes it with the reply to a later CLIENT REPLY ON.
+void run_each(Context& cx, std::span<const Transaction::Queued> queue) {
+  using ReplyMode = Session::ReplyMode;
+  Session& session = *cx.session;
+  bool skips_next = false;
+  for (const Transaction::Queued& queued : queue) {
+    const bool is_off = session.replies() == ReplyMode::kOff;
+    is_off ? run_one_silenced(cx, queued) : run_one(cx, queued, cx.reply.output());
+    skips_next |= session.replies() == ReplyMode::kSkipNext;
+  }
+  if (session.replies() == ReplyMode::kOff) {
+    session.set_replies(ReplyMode::kOffAfterExec);
+  } else if (skips_next) {
+    session.set_replies(ReplyMode::kSkipAfterExec);
+  }
 }
 
 // Like run_one(), for a whole queue that may join a batch. As in a batch, consecutive calls of the
@@ -132,7 +164,7 @@ void run_admitted(Context& cx, Transaction& transaction, TransactionAdmission& a
   Session& session = *cx.session;
   ReplicationState& replication = cx.server.replication;
   const bool was_master = !replication.is_replica.load();
-  cx.reply.array(transaction.queued().size());
+  if (session.replies() != Session::ReplyMode::kOff) cx.reply.array(transaction.queued().size());
   Effects* const effects = cx.keys.effects();
   session.client.over_limit = true;  // no key is evicted between two commands
   session.client.never_waits = true;
@@ -142,7 +174,7 @@ void run_admitted(Context& cx, Transaction& transaction, TransactionAdmission& a
   if (home != nullptr && transaction.joins_batch()) {
     run_quick_ones(cx, transaction.queued(), home->clock);
   } else {
-    for (const Transaction::Queued& queued : transaction.queued()) run_one(cx, queued);
+    run_each(cx, transaction.queued());
   }
   if (effects != nullptr) effects->end_transaction();
   transaction.admission = nullptr;

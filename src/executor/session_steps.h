@@ -34,6 +34,12 @@ inline void append_reply(Session& session, Output& reply) {
       return session.output.take(reply);
     case ReplyMode::kSkip:
       return session.set_replies(ReplyMode::kOn);
+    case ReplyMode::kOffAfterExec:
+      session.set_replies(ReplyMode::kOff);
+      return session.output.take(reply);
+    case ReplyMode::kSkipAfterExec:
+      session.set_replies(ReplyMode::kSkipNext);
+      return session.output.take(reply);
     case ReplyMode::kSkipNext:  // the command is CLIENT REPLY SKIP itself, which has no reply
     case ReplyMode::kOff:
       return;

@@ -39,8 +39,8 @@ size_t subscriptions(Context& cx, ChannelKind kind) {
 template <ChannelKind kKind>
 void cmd_subscribe(Context& cx, Args args) {
   Session& session = *cx.session;
-  // A confirmation is no reply: CLIENT REPLY OFF does not stop it.
-  const bool replies = session.replies() == Session::ReplyMode::kOn;
+  // A confirmation is no reply: CLIENT REPLY OFF does not stop it. EXEC sees to that itself.
+  const bool replies = session.replies() == Session::ReplyMode::kOn || session.queueing();
   for (const Bytes name : args.argv().subspan(1)) {
     cx.server.channels.subscribe(session, kKind, name);
     const auto write = [&](Reply& reply) {
