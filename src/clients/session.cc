@@ -42,7 +42,9 @@ void Session::push(Bytes head, const SharedText& shared, Bytes tail) {
 // The kept pushes have left early, so an invalidation may have overtaken the reply that shows its
 // key. An invalidation of all keys then follows that reply.
 void Session::invalidate_after_reply() {
-  if (client.resp == 2 || info_->redirect.load(std::memory_order_relaxed) != 0) return;
+  const int64_t redirect = info_->redirect.load(std::memory_order_relaxed);
+  const bool is_told_itself = redirect == 0 || redirect == static_cast<int64_t>(client.id);
+  if (client.resp == 2 || !is_told_itself) return;
   keep_pushes();
   push(">2\r\n$10\r\ninvalidate\r\n_\r\n");
 }

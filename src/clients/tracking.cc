@@ -61,6 +61,7 @@ class Tracking::Invalidation final : public Message {
         client_(to.info),
         told_(to.mode.redirect != nullptr ? to.mode.redirect : to.info),
         names_(std::move(names)),
+        is_redirected_(to.mode.redirect != nullptr),
         apart_(apart),
         bytes_(sizeof(Invalidation)) {
     for (const std::string& name : names_) bytes_ += sizeof(std::string) + name.size();
@@ -87,7 +88,7 @@ class Tracking::Invalidation final : public Message {
  private:
   void send(Session& session, std::span<const std::string> names) const {
     const int resp = session.client.resp;
-    if (resp == 2 && (told_ == client_ || !session.subscribed())) return;  // it can't be told
+    if (resp == 2 && !(is_redirected_ && session.subscribed())) return;  // it can't be told
     session.push(reply_text(resp, [&](Reply& reply) {
       if (resp == 2) {
         reply.array(3);
@@ -106,6 +107,7 @@ class Tracking::Invalidation final : public Message {
   Tracking& tracking_;
   const std::shared_ptr<ClientInfo> client_, told_;
   const Names names_;
+  const bool is_redirected_;  // true also if the client has named itself
   const bool apart_;
   size_t bytes_;
 };

@@ -45,6 +45,14 @@ namespace {
   });
 }
 
+// A script's KEYS do not count, since each command that it calls notes its own keys.
+// REQUIRES: cx.keys.effects() is set.
+[[gnu::noinline]] void note_tracked_reads(Context& cx, const Args& args) {
+  if ((cx.spec.flags & (kReadonly | kMayYield)) != kReadonly) return;
+  for_each_key(cx.spec, args,
+               [&](const Key& key) { cx.keys.effects()->note_read(cx.client.id, key); });
+}
+
 }  // namespace
 
 [[gnu::cold]] Outcome Call::refuse(CallSite site, Bytes error) {
@@ -89,8 +97,7 @@ Outcome Call::perform_recorded(Function function) {
   if (effects == nullptr) return Outcome::kRan;
   effects->end_command(cx, request_.args);
   if (effects->has_weaker_maps()) effects->note_touched(request_, awaits_of_keys(*effects));
-  if (client_.tracks_reads && (request_.spec->flags & kReadonly))
-    effects->note_read(client_.id, request_.args);
+  if (client_.tracks_reads) note_tracked_reads(cx, request_.args);
   return Outcome::kRan;
 }
 

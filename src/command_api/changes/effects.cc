@@ -157,9 +157,8 @@ void Effects::on_mutation(const Mutation& mutation) {
     write_expired(mutation);
 }
 
-void Effects::note_read(uint64_t client, const Args& args) {
-  for (size_t i = 0; i < args.key_count(); i++)
-    reads_.push_back({changes_.size(), client, keep(args.key(i))});
+void Effects::note_read(uint64_t client, const Key& key) {
+  reads_.push_back({changes_.size(), client, keep(key)});
 }
 
 // Each shard tells the same, one after the other: it is one change.

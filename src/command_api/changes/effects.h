@@ -174,8 +174,8 @@ class Effects final : public MutationListener {
   void note_written(int db, const Key& key);
   // While this is set, commands repeat a record that has Record::has_map_ttl.
   void set_repeats_map_ttl(bool repeats) { repeats_map_ttl_ = repeats; }
-  // A client that tracking.h follows has read the keys of this request.
-  void note_read(uint64_t client, const Args& args);
+  // A client that tracking.h follows has read this key.
+  void note_read(uint64_t client, const Key& key);
   // With has_weaker_maps(): a reply waits only as the maps of its request's keys require.
   // The second form ends a command. take_awaits() may be called until the next begin().
   void note_touched(Awaits awaits) { touched_ |= awaits; }

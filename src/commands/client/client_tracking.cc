@@ -26,8 +26,9 @@ bool parse_redirect(Context& cx, Bytes arg, TrackingMode* mode) {
   const std::optional<int64_t> id = integer_argument(cx, arg);
   if (!id) return false;
   mode->redirect = cx.server.clients.find(static_cast<uint64_t>(*id));
-  if (mode->redirect == nullptr) cx.reply.error(err::kRedirectNobody);
-  return mode->redirect != nullptr;
+  // The link to a replica or a master is listed as a client, but it cannot take messages.
+  if (mode->redirect != nullptr && mode->redirect->peer == ClientInfo::Peer::kNone) return true;
+  return cx.reply.error(err::kRedirectNobody), false;
 }
 
 // Nothing: the error is replied.

@@ -2,9 +2,9 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import clients, clock, data, resting, totals, tracking
+from . import clients, clock, data, near_caches, resting, totals, tracking
 
-SUITE = Suite(__doc__, tests_in(data, clients, clock, resting, totals, tracking), jobs=2)
+SUITE = Suite(__doc__, tests_in(data, clients, clock, resting, totals, tracking, near_caches), jobs=2)
 
 
 def main() -> int:
