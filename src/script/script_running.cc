@@ -315,7 +315,7 @@ Bytes refusal_to_start(Context& cx, Args args, const ScriptFlags& flags, bool ro
                        TransactionAdmission& admission) {
   const bool is_read_only_call = (cx.spec.flags & kReadonly) != 0;
   uint64_t declared = flags.allow_stale ? uint64_t{kStale} : 0;
-  if (flags.declared && !flags.no_writes && !is_read_only_call) declared |= kWrite;
+  if (flags.declared && !flags.no_writes) declared |= kWrite;
   const Request request{cx.session, &cx.spec, args};
   const Bytes error = refusal(CallSite::kScriptStart,
                               {request, cx.client, cx.server, nullptr, declared}, &admission);

@@ -1,4 +1,4 @@
-"""Scripts and transactions on a replica that has no link to its master, with `replica-serve-stale-data no`."""
+"""Scripts and transactions on a replica that has no link to its master."""
 from tests.harness import Fixture, reserved_ports
 from tests.harness.resp import as_text
 
@@ -24,3 +24,19 @@ def test_master_down(fixture: Fixture) -> None:
         client.expect("INCR k", "READONLY *")
         client.ok("CONFIG SET replica-read-only no")
         client.expect("INCR k", "MASTERDOWN *")
+
+
+def test_read_only_call_of_writer(fixture: Fixture) -> None:
+    """a replica refuses a script that may write with READONLY, also if it is called as one that only reads"""
+    library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+    script = "#!lua\nreturn 1"
+    with fixture.running() as node, reserved_ports(1) as nobody:
+        client = node.client()
+        client.expect("FUNCTION LOAD", "lib", library)
+        calls = (("FCALL_RO", "f"), ("EVAL_RO", script), ("EVALSHA_RO", client.text("SCRIPT LOAD", script)))
+        for change, error in ((f"REPLICAOF 127.0.0.1 {nobody}", "READONLY *"),
+                              ("CONFIG SET replica-read-only no", "ERR Can not execute a script with write flag *")):
+            client.ok(change)
+            for command, what in calls:
+                client.expect(command, error, what, "0")
+            client.expect("EVAL_RO", "1", "return 1", "0")
