@@ -1,6 +1,5 @@
 // Streams: entries, deletion and trimming. The steps were recorded from redis-server 7.0.15
-// (tests/differ/record.py), except radix-tree-nodes, which counts the nodes of our own index, and
-// for the clock, which stands still.
+// (tests/differ/record.py), except for the clock, which stands still.
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"
@@ -82,7 +81,7 @@ constexpr Step kEntries[] = {
     {"xdel x 1-1 a", "-ERR Invalid stream ID specified as stream command argument"},
     {"xdel new a", ":0"},
     {"xinfo stream x",
-     "[\"length\", :4, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :1, \"last-generated-id\", "
+     "[\"length\", :4, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :2, \"last-generated-id\", "
      "\"18446744073709551615-1\", \"max-deleted-entry-id\", \"18446744073709551615-0\", "
      "\"entries-added\", :6, \"recorded-first-entry-id\", \"1-1\", \"groups\", :0, "
      "\"first-entry\", [\"1-1\", [\"name\", \"a\", \"age\", \"1\"]], \"last-entry\", "
@@ -90,7 +89,7 @@ constexpr Step kEntries[] = {
     {"xlen x", ":4"},
     {"xtrim x maxlen 2", ":2"},
     {"xinfo stream x",
-     "[\"length\", :2, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :1, \"last-generated-id\", "
+     "[\"length\", :2, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :2, \"last-generated-id\", "
      "\"18446744073709551615-1\", \"max-deleted-entry-id\", \"18446744073709551615-0\", "
      "\"entries-added\", :6, \"recorded-first-entry-id\", \"3-0\", \"groups\", :0, "
      "\"first-entry\", [\"3-0\", [\"1\", \"2\", \"3\", \"4\", \"5\", \"6\"]], \"last-entry\", "

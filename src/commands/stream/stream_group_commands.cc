@@ -72,12 +72,18 @@ void cmd_xgroup_create(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-// Records XGROUP CREATE and SETID. The id that "$" stood for takes its place.
+// Records XGROUP CREATE and SETID. The id that "$" stood for takes its place. ENTRIESREAD gets
+// the count that the group has now, since some replicas would accept a higher one.
 void record_group(Context& cx, Args args, const Key& key, Found found) {
-  const std::string id = stream_id_text(stream_of(found)->find_group(args[3])->last_id);
+  const ConsumerGroup& group = *stream_of(found)->find_group(args[3]);
+  const std::string id = stream_id_text(group.last_id);
+  const std::string entries_read = std::to_string(group.entries_read);
   std::vector<Bytes> argv(args.argv().begin(), args.argv().end());
   argv[0] = "XGROUP";
   argv[4] = id;
+  for (size_t i = 5; i + 1 < argv.size(); i++) {
+    if (equal_ignore_case(argv[i], "entriesread")) argv[i + 1] = entries_read;
+  }
   cx.keys.effects()->write(cx.keys, key, argv, 2);
 }
 
@@ -95,7 +101,7 @@ void cmd_xgroup_setid(Context& cx, Args args) {
     id = *given;
   }
   group->last_id = id;
-  group->entries_read = arguments->entries_read;
+  stream->set_entries_read(*group, arguments->entries_read);
   stream_changed(cx, args.key(), Event::kXgroupSetid);
   cx.reply.ok();
 }

@@ -1,6 +1,6 @@
 // Streams: consumer groups and what is pending in them. The steps were recorded from redis-server
-// 7.0.15 (tests/differ/record.py), except radix-tree-nodes, which counts the nodes of our own
-// index, and for the clock, which stands still.
+// 7.0.15 (tests/differ/record.py), except for an entries-read above entries-added, which is
+// lowered, and for the clock, which stands still.
 #include <doctest/doctest.h>
 
 #include "commands/testing/test_server.h"
@@ -31,7 +31,7 @@ constexpr Step kGroups[] = {
     {"xinfo groups x",
      "[[\"name\", \"g\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", \"0-0\", "
      "\"entries-read\", nil, \"lag\", :0], [\"name\", \"h\", \"consumers\", :0, \"pending\", :0, "
-     "\"last-delivered-id\", \"5-5\", \"entries-read\", :7, \"lag\", :0]]"},
+     "\"last-delivered-id\", \"5-5\", \"entries-read\", :0, \"lag\", :0]]"},
     {"xgroup setid x g 3", "+OK"},
     {"xgroup setid x g -", "+OK"},
     {"xgroup setid x g +", "+OK"},
@@ -90,7 +90,7 @@ constexpr Step kGroups[] = {
     {"xgroup delconsumer x g bob", ":1"},
     {"xpending x g", "[:0, nil, nil, nil]"},
     {"xinfo stream x",
-     "[\"length\", :3, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :1, \"last-generated-id\", "
+     "[\"length\", :3, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :2, \"last-generated-id\", "
      "\"3-0\", \"max-deleted-entry-id\", \"0-0\", \"entries-added\", :3, "
      "\"recorded-first-entry-id\", \"1-0\", \"groups\", :1, \"first-entry\", [\"1-0\", [\"a\", "
      "\"1\"]], \"last-entry\", [\"3-0\", [\"a\", \"3\"]]]"},
@@ -138,7 +138,7 @@ constexpr Step kClaims[] = {
     {"xclaim x g bob 0 4 force retrycount 12 time 1000", "[[\"4-0\", [\"a\", \"4\"]]]"},
     {"xpending x g", "[:4, \"1-0\", \"4-0\", [[\"bob\", \"4\"]]]"},
     {"xinfo stream x full count 1",
-     "[\"length\", :4, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :1, \"last-generated-id\", "
+     "[\"length\", :4, \"radix-tree-keys\", :1, \"radix-tree-nodes\", :2, \"last-generated-id\", "
      "\"4-0\", \"max-deleted-entry-id\", \"0-0\", \"entries-added\", :4, "
      "\"recorded-first-entry-id\", \"1-0\", \"entries\", [[\"1-0\", [\"a\", \"1\"]]], \"groups\", "
      "[[\"name\", \"g\", \"last-delivered-id\", \"3-0\", \"entries-read\", :3, \"lag\", :1, "
@@ -148,7 +148,7 @@ constexpr Step kClaims[] = {
      "[\"name\", \"bob\", \"seen-time\", :1700000000000, \"active-time\", :1700000000000, "
      "\"pel-count\", :4, \"pending\", "
      "[[\"1-0\", :1700000000000, :2]]]]]]]",
-     "{\"length\": :4, \"radix-tree-keys\": :1, \"radix-tree-nodes\": :1, \"last-generated-id\": "
+     "{\"length\": :4, \"radix-tree-keys\": :1, \"radix-tree-nodes\": :2, \"last-generated-id\": "
      "\"4-0\", \"max-deleted-entry-id\": \"0-0\", \"entries-added\": :4, "
      "\"recorded-first-entry-id\": \"1-0\", \"entries\": [[\"1-0\", [\"a\", \"1\"]]], \"groups\": "
      "[{\"name\": \"g\", \"last-delivered-id\": \"3-0\", \"entries-read\": :3, \"lag\": :1, "
@@ -250,6 +250,25 @@ constexpr Step kLagAfterTrim[] = {
     {"xinfo groups x",
      "[[\"name\", \"g\", \"consumers\", :1, \"pending\", :2, \"last-delivered-id\", \"3-0\", "
      "\"entries-read\", :3, \"lag\", :0]]"},
+};
+
+// No group has read more entries than its stream has ever had.
+constexpr Step kEntriesReadLimit[] = {
+    {"xadd x 1 a 1", "\"1-0\""},
+    {"xadd x 2 a 2", "\"2-0\""},
+    {"xgroup create x g $ entriesread 5", "+OK"},
+    {"xinfo groups x", R"([["name", "g", "consumers", :0, "pending", :0, )"
+                       R"("last-delivered-id", "2-0", "entries-read", :2, "lag", :0]])"},
+    {"xgroup setid x g 1 entriesread 9", "+OK"},
+    {"xinfo groups x", R"([["name", "g", "consumers", :0, "pending", :0, )"
+                       R"("last-delivered-id", "1-0", "entries-read", :2, "lag", :0]])"},
+    {"xreadgroup group g c noack streams x >", R"([["x", [["2-0", ["a", "2"]]]]])"},
+    {"xinfo groups x", R"([["name", "g", "consumers", :1, "pending", :0, )"
+                       R"("last-delivered-id", "2-0", "entries-read", :2, "lag", :0]])"},
+    {"xtrim x maxlen 1", ":1"},
+    {"xsetid x 2 entriesadded 1", "+OK"},
+    {"xinfo groups x", R"([["name", "g", "consumers", :1, "pending", :0, )"
+                       R"("last-delivered-id", "2-0", "entries-read", :1, "lag", :0]])"},
 };
 
 constexpr Step kLag[] = {
@@ -404,6 +423,11 @@ TEST_CASE("streams: XCLAIM and XAUTOCLAIM") {
 TEST_CASE("streams: entries-read and lag") {
   TestServer s;
   replay(s, kLag);
+}
+
+TEST_CASE("streams: entries-read stays within entries-added") {
+  TestServer s;
+  replay(s, kEntriesReadLimit);
 }
 
 TEST_CASE("streams: consumers that get nothing, and entries that were trimmed") {

@@ -108,7 +108,7 @@ void reply_stream_info(Context& cx, const StreamValue& stream, bool is_extended,
   cx.reply.map((is_extended ? 13 : 7) + more);
   name_number(cx, "length", stream.length());
   name_number(cx, "radix-tree-keys", stream.blocks());
-  name_number(cx, "radix-tree-nodes", std::max<size_t>(stream.index_nodes(), 1));  // with the root
+  name_number(cx, "radix-tree-nodes", stream.index_nodes());
   name_id(cx, "last-generated-id", stream.last_id());
   name_id(cx, "max-deleted-entry-id", stream.max_deleted_id());
   name_number(cx, "entries-added", stream.entries_added());

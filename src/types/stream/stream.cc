@@ -306,7 +306,7 @@ ConsumerGroup* StreamValue::create_group(Bytes name, StreamId last_id, int64_t e
   if (find_group(name) != nullptr) return nullptr;
   ConsumerGroup* group = ConsumerGroup::create(*this, name);
   group->last_id = last_id;
-  group->entries_read = entries_read;
+  set_entries_read(*group, entries_read);
   groups_.insert(*this, group);
   return group;
 }
@@ -317,6 +317,19 @@ bool StreamValue::destroy_group(Bytes name) {
   groups_.erase(*this, name);
   ConsumerGroup::destroy(*this, group);
   return true;
+}
+
+void StreamValue::set_entries_read(ConsumerGroup& group, int64_t entries_read) const {
+  const bool is_beyond = entries_read > 0 && static_cast<uint64_t>(entries_read) > entries_added_;
+  group.entries_read = is_beyond ? static_cast<int64_t>(entries_added_) : entries_read;
+}
+
+void StreamValue::set_entries_added(uint64_t count) {
+  const bool is_lowered = count < entries_added_;
+  entries_added_ = count;
+  if (!is_lowered) return;
+  for (auto group = groups_.first(); group; group.next())
+    set_entries_read(**group, (*group)->entries_read);
 }
 
 // Whether some entry from `id` on was deleted, as far as is known: only the largest deleted id is
@@ -345,7 +358,7 @@ void StreamValue::advance(ConsumerGroup& group, StreamId id) const {
   // An entry that was trimmed before the group read it is not counted one by one.
   const bool reads_on = group.last_id >= first_id_ && !has_deleted_from(group.last_id);
   if (group.entries_read != ConsumerGroup::kUnknown && reads_on) {
-    group.entries_read = static_cast<int64_t>(static_cast<uint64_t>(group.entries_read) + 1);
+    set_entries_read(group, static_cast<int64_t>(static_cast<uint64_t>(group.entries_read) + 1));
   } else if (entries_added_ != 0) {
     group.entries_read = entries_up_to(id);
   }

@@ -61,7 +61,8 @@ class StreamValue final : public AccountedCollection {
   StreamId max_deleted_id() const { return max_deleted_id_; }
   uint64_t entries_added() const { return entries_added_; }  // includes deleted entries
   size_t blocks() const { return blocks_.size(); }
-  size_t index_nodes() const { return blocks_.nodes(); }
+  // Counts the head of the index too, which exists without any block, as Redis does.
+  size_t index_nodes() const { return 1 + blocks_.nodes(); }
 
   // Appends an entry. `pairs` alternates fields and values, and has at least one pair. Returns
   // false, and changes nothing, if the entry is too large.
@@ -77,7 +78,7 @@ class StreamValue final : public AccountedCollection {
   size_t count(StreamId first, StreamId last, size_t limit) const;
   // Sets the last id, for XSETID. REQUIRES: no live entry has a greater id.
   void set_last_id(StreamId id);
-  void set_entries_added(uint64_t count) { entries_added_ = count; }
+  void set_entries_added(uint64_t count);
   void set_max_deleted_id(StreamId id) { max_deleted_id_ = id; }
 
   // Iterates forward or backward over the entries in [first, last]. Any change of the stream
@@ -100,6 +101,8 @@ class StreamValue final : public AccountedCollection {
   // Returns the new group, or nullptr if a group with this name exists already.
   ConsumerGroup* create_group(Bytes name, StreamId last_id, int64_t entries_read);
   bool destroy_group(Bytes name);
+  // Sets the group's entries_read, but to no more than entries_added(). So no lag is negative.
+  void set_entries_read(ConsumerGroup& group, int64_t entries_read) const;
   // Advances the group to `id` and updates its entries_read, as XREADGROUP does for each entry.
   // REQUIRES: id > group.last_id.
   void advance(ConsumerGroup& group, StreamId id) const;
