@@ -322,11 +322,21 @@ void ChangeSender::list_replicas() {
     std::unique_ptr<ListedPeer>& entry = listed[link.get()];
     entry = std::move(listed_[link.get()]);
     if (entry != nullptr) continue;
-    entry = std::make_unique<ListedPeer>(parts_.server.clients, ClientInfo::Peer::kReplica,
-                                         link->name());
+    entry =
+        std::make_unique<ListedPeer>(parts_.server.clients, ClientInfo::Peer::kReplica, link->fd());
     entry->belongs_to(parts_.server.users, link->peer().user);
   }
   listed_ = std::move(listed);
+  show_activity();
+}
+
+void ChangeSender::show_activity() {
+  for (const auto& link : replicas_.links()) {
+    if (link->is_closing()) continue;
+    ListedPeer& entry = *listed_.at(link.get());
+    entry.show_activity(link->heard_ms());
+    entry.show_command(link->last_command());
+  }
 }
 
 void ChangeSender::close_killed() {
@@ -350,6 +360,7 @@ void ChangeSender::tick(const Options& options, int64_t now_ms) {
     if (!parts_.server.pauses.has(PauseReason::kClusterFailover)) converter_.add_of_link({"PING"});
     replicas_.send();
   }
+  show_activity();
   close_killed();
   // Below this the AOF soon has too little room.
   replicas_.tick(options.repl_timeout * 1000, 2 * options.min_free_disk);

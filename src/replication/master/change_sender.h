@@ -144,6 +144,7 @@ class ChangeSender final : private Replicas::Host {
   void on_replicas_changed() override;
   void on_acknowledged() override { on_news_(); }
   void list_replicas();
+  void show_activity();  // updates the replicas' lines in CLIENT LIST
   void close_killed();
 
   void turn_on();

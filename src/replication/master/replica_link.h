@@ -90,6 +90,9 @@ class ReplicaLink final : private Stream::Owner {
   // Returns the replica's address for log lines, such as "10.0.0.1:7001".
   const std::string& name() const { return name_; }
   const std::string& address() const { return address_; }
+  int fd() const { return stream_.fd(); }
+  // Returns the name of the last command that the replica has sent.
+  Bytes last_command() const { return acknowledged_ ? "replconf" : by_sync_ ? "sync" : "psync"; }
   State state() const { return state_; }
   // Returns whether the replica's snapshot has not begun or is still being written.
   bool awaits_keys() const {

@@ -102,6 +102,7 @@ void MasterLink::tick(int64_t now_ms) {
   }
   if (stage_ == Stage::kConnecting) return;
   if (listed_->is_killed()) return fail("CLIENT KILL");
+  listed_->show_activity(heard_ms_);
   // While all keys are loaded, the master may have nothing to say.
   if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
     return fail("it was silent for longer than repl-timeout");
@@ -183,8 +184,7 @@ void MasterLink::connected(Result<int> socket) {
   socket_ =
       PeerSocket::open(home_.loop(), with_tls_to(master_.host, *socket, home_.tls()), *this, {});
   if (socket_ == nullptr) return fail("its socket cannot be polled");
-  listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster,
-                                         master_.host + ":" + std::to_string(master_.port));
+  listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster, *socket);
   told_ms_ = monotonic_clock_ms();
   heard(told_ms_);
   handshake_input_.clear();

@@ -103,6 +103,26 @@ def test_client_list(fixture: LinkFixture, peer: str) -> None:
     assert " flags=M " in replica.text("CLIENT", "LIST", "TYPE", "master")
 
 
+def test_client_list_is_current(fixture: LinkFixture, peer: str) -> None:
+    """CLIENT LIST shows both ends of the link, and that it is in use."""
+    def line(server: Linked, kind: str) -> dict[str, str]:
+        return dict(field.split("=", 1) for field in server.text("CLIENT", "LIST", "TYPE", kind).split())
+
+    def is_in_use(fields: dict[str, str]) -> bool:
+        return int(fields["idle"]) + 1 < int(fields["age"])
+
+    master, replica = fixture.start("master", program=peer), fixture.start("replica", program=peer)
+    master.order("CONFIG", "SET", "repl-ping-replica-period", 1)
+    replica.follow(master)
+    until("the master has heard the replica", lambda: is_in_use(line(master, "replica")))
+    until("the replica has heard the master", lambda: is_in_use(line(replica, "master")))
+    of_replica, of_master = line(master, "replica"), line(replica, "master")
+    assert of_replica["laddr"] == of_master["addr"] == master.address
+    assert of_replica["addr"] == of_master["laddr"]
+    assert of_replica["cmd"] == "replconf" and "-1" not in (of_replica["fd"], of_master["fd"])
+    assert master.ask("CLIENT", "KILL", "ADDR", of_replica["addr"]) == 1
+
+
 def test_wait_for_own_writes(fixture: LinkFixture, peer: str) -> None:
     """WAIT covers each way in which its client has written, and no write of others if it has not."""
     if programs.version(peer).startswith(("Redis 6", "Redis 7.0")):
