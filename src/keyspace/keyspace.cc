@@ -271,6 +271,8 @@ bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
   if (recorder_ != nullptr) note = [&](Bytes member) { members.emplace_back(member); };
   const size_t reaped = collection->reap(now_ms_, kReapedAtOnce, note);
   if (reaped == 0) return true;
+  if (found->type() == Type::kHash) parts_->field_ttls.expired.add(reaped);
+  if (collection->next_expiry_ms() == INT64_MAX) t.set_members_expire(found, false);
   const Event event = row_of(found->type()).members_expired;
   if (has_maps_) commit_with_maps(t.db(), key, false);
   if (event == Event::kNone) return true;  // a stream has only freed memory
@@ -405,6 +407,7 @@ WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const Entry
   }
   if (has_timer) {
     t.note_expiry(found, had_expiry);
+    if (now != old) t.note_field_ttls(*parts_->entries.at(old), *found.entry);
     publish_counts(db);
   }
   emit(Mutation::Kind::kPut, event, db, key);
@@ -517,6 +520,7 @@ WriteResult Keyspace::reform(int db, const Key& key, Found& found, const Value& 
   const bool had_expiry = found->has_expiry();
   t.replace(&found, now);
   t.note_expiry(found, had_expiry);
+  t.note_field_ttls(*parts_->entries.at(old), *found.entry);
   parts_->entries.destroy(old);
   return WriteResult::kOk;
 }
@@ -526,11 +530,10 @@ CollectionHeap& Keyspace::heap() { return parts_->entries.heap(); }
 WriteResult Keyspace::arm_members(int db, const Key& key, Found found) {
   ASSERT(found->collection() != nullptr);
   const int64_t next_ms = found->collection()->next_expiry_ms();
-  if (next_ms == INT64_MAX) return WriteResult::kOk;
+  const bool do_expire = next_ms != INT64_MAX;
   Table& t = *table(db);
-  if (!t.arm(key.position, next_ms)) return WriteResult::kNoMemory;
-  parts_->entries.note_members_expire(t.handle_of(found));
-  t.note_expiry(found, found->has_expiry());
+  if (do_expire && !t.arm(key.position, next_ms)) return WriteResult::kNoMemory;
+  t.set_members_expire(found, do_expire);
   return WriteResult::kOk;
 }
 

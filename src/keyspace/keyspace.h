@@ -56,6 +56,7 @@ enum class KeyEvent : uint8_t;
 struct ColdCounts;
 struct CurveSet;
 struct EntryContent;
+struct FieldTtlCounts;
 struct KeyspaceParts;
 struct MapWeight;
 namespace tier {
@@ -259,7 +260,8 @@ class Keyspace {
   // Returns the heap from which new Collections must be allocated.
   CollectionHeap& heap();
   // Call this after a member of the Collection has got a deadline. At that deadline,
-  // Collection::reap() removes the expired members. The key is removed with its last member.
+  // Collection::reap() removes the expired members. The key is removed with its last member. A hash
+  // also needs this call when it has lost its last deadline, for Entry::has_expiring_fields().
   WriteResult arm_members(int db, const Key& key, Found found);
   // Allocates an uninitialized block for Value::block_bytes. Returns nullptr if memory runs out.
   char* new_block(size_t bytes);
@@ -323,6 +325,7 @@ class Keyspace {
   // -- expiry and eviction
   Upkeep& upkeep() const;
   Evictor& evictor() const;
+  FieldTtlCounts& field_ttl_counts() const;
   // Stops the removal of expired keys until clock_ms() reaches `until_ms`, for CLIENT PAUSE. 0 ends
   // the pause. Reads still treat those keys as absent.
   void pause_expiry(int64_t until_ms) { expiry_paused_until_ms_ = until_ms; }

@@ -5,6 +5,15 @@
 #include "keyspace/keyspace_parts.h"
 
 namespace cobnut {
+namespace {
+
+void swap_counts(Counter& a, Counter& b) {
+  const uint64_t of_a = a.get();
+  a.set(b.get());
+  b.set(of_a);
+}
+
+}  // namespace
 
 Keyspace::Keyspace(uint32_t first_slot, uint32_t slot_count, int databases, PagePool& pages,
                    LargeAllocator& large, int64_t origin_ms)
@@ -29,9 +38,9 @@ Table& Keyspace::table_for_write(int db) {
     std::vector<Table*>& by_id = parts_->table_by_id;
     const auto id = static_cast<uint32_t>(std::ranges::find(by_id, nullptr) - by_id.begin());
     if (id == by_id.size()) by_id.push_back(nullptr);
-    const TableParts parts{parts_->entries,  last_found_,  parts_->segments,    parts_->wheel,
-                           parts_->eviction, parts_->maps, parts_->table_bytes, stats_.returned,
-                           first_slot_,      slot_count_};
+    const TableParts parts{parts_->entries,    last_found_,  parts_->segments,    parts_->wheel,
+                           parts_->eviction,   parts_->maps, parts_->table_bytes, stats_.returned,
+                           parts_->field_ttls, first_slot_,  slot_count_};
     t = std::make_unique<Table>(parts, id, db);
     by_id[id] = t.get();
   }
@@ -66,6 +75,7 @@ void Keyspace::drop_keys(int db) {
   subtract_weights(*t);
   parts_->groups.drop_needless();
   retire_table(db);
+  parts_->field_ttls.hashes[static_cast<size_t>(db)].set(0);
   publish_counts(db);
 }
 
@@ -88,6 +98,8 @@ void Keyspace::swap(int db_a, int db_b) {
   if (table(db_b) != nullptr) table(db_b)->mount(db_b);
   publish_counts(db_a);
   publish_counts(db_b);
+  swap_counts(parts_->field_ttls.hashes[static_cast<size_t>(db_a)],
+              parts_->field_ttls.hashes[static_cast<size_t>(db_b)]);
   swaps_++;
   parts_->maps.logged_whole.clear();
   // Clients may not swap the map of a database, but a master or an old log may.
@@ -125,6 +137,8 @@ Evictor& Keyspace::evictor() const { return parts_->evictor; }
 ColdValues& Keyspace::cold_values() const { return parts_->cold_values; }
 
 const ColdCounts& Keyspace::cold_counts() const { return parts_->entries.cold_counts(); }
+
+FieldTtlCounts& Keyspace::field_ttl_counts() const { return parts_->field_ttls; }
 
 tier::Tier* Keyspace::tier() const { return parts_->entries.tier(); }
 

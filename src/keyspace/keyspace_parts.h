@@ -8,6 +8,7 @@
 #include "keyspace/defrag/value_defrag.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/eviction/shard_sweeps.h"
+#include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/expiry/wheel.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/maps/map_hand.h"
@@ -41,6 +42,7 @@ struct KeyspaceParts {
   Evictor evictor;
   KeyGroups groups;
   ColdValues cold_values;
+  FieldTtlCounts field_ttls;
 
   KeyspaceParts(Keyspace& keyspace, PagePool& pages, LargeAllocator& large, int64_t origin_ms)
       : entries(pages, large),
@@ -49,7 +51,9 @@ struct KeyspaceParts {
         upkeep(keyspace, *this),
         evictor(keyspace, *this, sweeps),
         groups(keyspace, *this),
-        cold_values(keyspace, *this) {}
+        cold_values(keyspace, *this),
+        field_ttls{.hashes = std::vector<Counter>(static_cast<size_t>(keyspace.databases())),
+                   .expired = {}} {}
 };
 
 // A scope guard for code that changes or replaces an entry. It applies the change in the entry's

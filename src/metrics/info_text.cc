@@ -243,7 +243,8 @@ std::string keyspace_lines(const ServerStats& stats) {
     const ServerStats::Database& database = stats.databases[db];
     if (database.keys == 0) continue;
     lines += "db" + std::to_string(db) + ":keys=" + std::to_string(database.keys) +
-             ",expires=" + std::to_string(database.expiring) + ",avg_ttl=0\r\n";
+             ",expires=" + std::to_string(database.expiring) +
+             ",avg_ttl=0,subexpiry=" + std::to_string(database.with_expiring_fields) + "\r\n";
   }
   return lines;
 }

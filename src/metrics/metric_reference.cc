@@ -35,7 +35,8 @@ constexpr OtherInfoLine kOtherInfoLines[] = {
     {"maps", "map<n>", "a map's percent-encoded `name`, and [its metrics](#per-map)"},
     {"search", "index<n>", "an index's percent-encoded `name`, and [its metrics](#per-index)"},
     {"keyspace", "db<n>",
-     "the `keys` of a database, and those with a TTL (`expires`); `avg_ttl` is always 0"},
+     "the `keys` of a database, those with a TTL (`expires`), and the hashes that have a field "
+     "with a TTL (`subexpiry`); `avg_ttl` is always 0"},
     {"keysizes", "db<n>_distrib_<type>_<unit>",
      "keys by length, in powers of two; only `INFO keysizes` has it, and scans all keys for it"},
 };

@@ -88,6 +88,7 @@ struct ServerStats {
 
   // scripts
   uint64_t scripts = 0, scripts_evicted = 0, script_bytes = 0;
+  uint64_t lua_bytes = 0;  // the part of script_bytes in interpreters
   uint64_t proven_script_calls = 0, unproven_script_calls = 0;
   uint64_t libraries = 0, functions = 0;
 
@@ -101,7 +102,7 @@ struct ServerStats {
   uint64_t query_buffer_limit_disconnections = 0, output_buffer_limit_disconnections = 0;
   uint64_t turns = 0, batches = 0;
   uint64_t keyspace_hits = 0, keyspace_misses = 0, expired_keys = 0, evicted_keys = 0;
-  uint64_t changes = 0, clients_evicted = 0, returned_keys = 0;
+  uint64_t changes = 0, clients_evicted = 0, returned_keys = 0, expired_fields = 0;
   int64_t exceeded_ms = 0, exceeded_total_ms = 0;  // more than maxmemory: now, and in all
   uint64_t blocks_moved = 0, keys_not_moved = 0, defrag_us = 0, defrag_percent = 0;
   int64_t defrag_now_ms = 0;  // since when it has been running
@@ -166,7 +167,7 @@ struct ServerStats {
   std::vector<SearchIndexStats> indexes;
   // databases, by number
   struct Database {
-    uint64_t keys = 0, expiring = 0;
+    uint64_t keys = 0, expiring = 0, with_expiring_fields = 0;
   };
   std::vector<Database> databases;
 

@@ -124,8 +124,8 @@ TEST_CASE("numbers in INFO") {
   CHECK(text.find("\r\nrss_overhead_ratio:1.25\r\nrss_overhead_bytes:50\r\n") != std::string::npos);
   CHECK(text.find("\r\nmem_aof_buffer:30\r\n") != std::string::npos);
   CHECK(
-      text.ends_with("\r\n\r\n# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n"
-                     "db2:keys=5,expires=2,avg_ttl=0\r\n"));
+      text.ends_with("\r\n\r\n# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0,subexpiry=0\r\n"
+                     "db2:keys=5,expires=2,avg_ttl=0,subexpiry=0\r\n"));
 }
 
 }  // namespace

@@ -244,6 +244,8 @@ void add_databases(Exposition& out, const ServerStats& stats) {
       [](const auto& db) { return db.keys; });
   add("redis_db_keys_expiring", "keys with a TTL, by `db`", always,
       [](const auto& db) { return db.expiring; });
+  add("redis_db_keys_with_expiring_items", "hashes that have a field with a TTL, by `db`", 0,
+      [](const auto& db) { return db.with_expiring_fields; });
   add("redis_db_avg_ttl_seconds", "always 0: TTLs are not sampled", 0,
       [](const auto&) { return 0; });
 }

@@ -57,17 +57,20 @@ constexpr Exception kExceptions[] = {
     {"total_error_replies", "total_error_replies", Form::kCounter},
     {"total_reads_processed", "total_reads_processed", Form::kCounter},
     {"total_writes_processed", "total_writes_processed", Form::kCounter},
+    {"unexpected_error_replies", "unexpected_error_replies", Form::kCounter},
     {"used_cpu_sys", "cpu_sys_seconds_total", Form::kCounter},
     {"used_cpu_sys_children", "cpu_sys_children_seconds_total", Form::kCounter},
     {"used_cpu_user", "cpu_user_seconds_total", Form::kCounter},
     {"used_cpu_user_children", "cpu_user_children_seconds_total", Form::kCounter},
     {"used_memory", "memory_used_bytes"},
     {"used_memory_dataset", "memory_used_dataset_bytes"},
+    {"used_memory_lua", "memory_used_lua_bytes"},
     {"used_memory_overhead", "memory_used_overhead_bytes"},
     {"used_memory_peak", "memory_used_peak_bytes"},
     {"used_memory_rss", "memory_used_rss_bytes"},
     {"used_memory_scripts", "memory_used_scripts_bytes"},
     {"used_memory_startup", "memory_used_startup_bytes"},
+    {"used_memory_vm_total", "memory_used_vm_total"},
 };
 
 }  // namespace

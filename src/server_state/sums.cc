@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/table/segment.h"
 #include "keyspace/upkeep.h"
@@ -23,6 +24,7 @@ void sum_databases(const Shard& shard, std::vector<Sums::Database>& sums) {
     if (db >= sums.size()) sums.resize(db + 1);
     sums[db].keys += keys;
     sums[db].expiring += databases[db].expiring.get();
+    sums[db].with_expiring_fields += shard.keyspace.field_ttl_counts().hashes[db].get();
   }
 }
 
@@ -78,6 +80,7 @@ Sums::Activity Sums::activity() const {
     sum.hits += stats.hits.get();
     sum.misses += stats.misses.get();
     sum.expired += stats.expired.get();
+    sum.expired_fields += shard.keyspace.field_ttl_counts().expired.get();
     sum.evicted += stats.evicted.get();
     sum.returned += stats.returned.get();
     const DefragCounts& defrag = shard.keyspace.upkeep().defrag_counts();

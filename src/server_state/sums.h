@@ -25,13 +25,13 @@ class Sums {
   };
   struct Activity {
     uint64_t hits = 0, misses = 0;  // without those of readers (ReaderCounters)
-    uint64_t expired = 0, evicted = 0, returned = 0;
+    uint64_t expired = 0, expired_fields = 0, evicted = 0, returned = 0;
     uint64_t blocks_moved = 0, keys_not_moved = 0, shards_repacking = 0;
     uint64_t values_waiting_to_be_freed = 0, values_freed_in_slices = 0;
     uint64_t watches = 0, keys_waited_for = 0, keys_waited_for_or_gone = 0;
   };
   struct Database {
-    uint64_t keys = 0, expiring = 0;
+    uint64_t keys = 0, expiring = 0, with_expiring_fields = 0;
   };
   struct Map {
     uint64_t keys_to_reassign = 0;  // summed over all maps

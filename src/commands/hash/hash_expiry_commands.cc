@@ -23,7 +23,7 @@ class HashMembers final : public ExpiringMembers {
   bool set_deadline(Bytes field, int64_t deadline_ms) override {
     return hash_.set_deadline(field, deadline_ms);
   }
-  void erase(Bytes field) override { ASSERT(hash_.erase(field)); }
+  void erase(Bytes field) override { ASSERT(hash_.expire(field)); }
   bool committed(std::initializer_list<Event> events) override { return hash_.committed(events); }
 
  private:
@@ -249,7 +249,7 @@ void cmd_hsetex(Context& cx, Args args) {
     return;
   }
   if (past) {
-    for (size_t i = 0; i < request->pairs.size(); i += 2) hash.erase(request->pairs[i]);
+    for (size_t i = 0; i < request->pairs.size(); i += 2) hash.expire(request->pairs[i]);
   }
   const Event second = past ? Event::kHdel : Event::kHexpire;
   const bool done = expires ? hash_committed(cx, hash, {Event::kHset, second})

@@ -18,6 +18,7 @@
 #include "config/console_address.h"
 #include "config/option_table.h"
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "script/script_running.h"
@@ -70,7 +71,8 @@ void gather_cpu(ServerStats& stats) {
 
 void gather_scripts(ServerStats& stats) {
   stats.scripts = script_store().count();
-  stats.script_bytes = script_store().bytes() + interpreter_bytes();
+  stats.lua_bytes = interpreter_bytes();
+  stats.script_bytes = script_store().bytes() + stats.lua_bytes;
   stats.scripts_evicted = script_store().evicted();
   for (const auto& [name, library] : function_store().all()) {
     stats.libraries++;
@@ -353,6 +355,7 @@ void gather_activity(const Server& server, ServerStats& stats) {
     stats.keyspace_misses += loop.readers.misses.get();
   }
   stats.expired_keys = sum.expired;
+  stats.expired_fields = sum.expired_fields;
   stats.evicted_keys = sum.evicted;
   stats.returned_keys = sum.returned;
   stats.blocks_moved = sum.blocks_moved;
@@ -369,7 +372,7 @@ void gather_databases(const Server& server, ServerStats& stats) {
   stats.databases.resize(static_cast<size_t>(server.shards[0]->keyspace.databases()));
   size_t db = 0;
   for (const Sums::Database& database : server.sums.databases())
-    stats.databases[db++] = {database.keys, database.expiring};
+    stats.databases[db++] = {database.keys, database.expiring, database.with_expiring_fields};
 }
 
 void gather_maps(const Maps& maps, ServerStats& stats) {
@@ -529,6 +532,7 @@ void reset_metrics(Server& server) {
     for (Counter* counter :
          {&counted.hits, &counted.misses, &counted.expired, &counted.evicted, &counted.returned})
       counter->clear();
+    shard->keyspace.field_ttl_counts().expired.clear();
     shard->keyspace.upkeep().defrag_counts().moved.clear();
     shard->keyspace.upkeep().defrag_counts().stayed.clear();
     shard->keyspace.heap().lazy_free_stats().freed.clear();

@@ -342,6 +342,8 @@ bool Table::insert(Position position, Handle handle, Found* found) {
   slot_keys_[root_index(position)]++;
   if (!expires) return true;
   if (entry->has_expiry()) expiring_keys_++;
+  if (entry->has_expiring_fields()) [[unlikely]]
+    count_expiring_hash(1);
   if (arm(position, parts_.maps.next_deadline_ms(db_, *entry))) return true;
   erase(position, *found);
   return false;
@@ -384,11 +386,25 @@ void Table::note_expiry(const Found& found, bool had_expiry) {
   expiring_keys_ -= had_expiry;
 }
 
+void Table::set_members_expire(const Found& found, bool do_expire) {
+  const Entry before = found->header();
+  parts_.entries.set_members_expire(handle_of(found), do_expire);
+  note_expiry(found, found->has_expiry());
+  note_field_ttls(before, *found.entry);
+}
+
+[[gnu::noinline]] void Table::count_expiring_hash(int64_t change) {
+  parts_.field_ttls.hashes[static_cast<size_t>(db_)].add(static_cast<uint64_t>(change));
+}
+
 void Table::erase(Position position, const Found& found) {
   forget_last();
   const SegmentRef ref = leaf(position);
   const Spot spot = Spot::of(found.slot);
-  if ((spot.line->eviction[spot.index] & kTtlBit) && found->has_expiry()) expiring_keys_--;
+  if (spot.line->eviction[spot.index] & kTtlBit) {
+    if (found->has_expiry()) expiring_keys_--;
+    if (found->has_expiring_fields()) count_expiring_hash(-1);
+  }
   clear_key(ref, position, spot);
   ref.segment()->keys--;
   slot_keys_[root_index(position)]--;

@@ -42,6 +42,7 @@
 
 #include "base/inline_array.h"
 #include "keyspace/eviction/eviction.h"
+#include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/expiry/wheel.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/table/probe.h"
@@ -61,6 +62,7 @@ struct TableParts {
   const ShardMaps& maps;
   size_t& table_bytes;  // sum of metadata_bytes() of the shard's tables, which update it
   Counter& returned;    // refers to KeyspaceStats::returned
+  FieldTtlCounts& field_ttls;
   uint32_t first_slot;  // the shard's first hash slot, a multiple of slot_count
   uint32_t slot_count;  // number of hash slots in the shard, a power of two
 };
@@ -118,6 +120,13 @@ class alignas(64) Table final : public SegmentOwner {
   // before the change.
   bool arm(Position position, int64_t deadline_ms);
   void note_expiry(const Found& found, bool had_expiry);
+  // Records whether some member of the key's collection may have a deadline. Call arm() first.
+  void set_members_expire(const Found& found, bool do_expire);
+  // Keeps FieldTtlCounts::hashes when `entry` takes the place of `before`.
+  void note_field_ttls(const Entry& before, const Entry& entry) {
+    if (before.has_expiring_fields() != entry.has_expiring_fields()) [[unlikely]]
+      count_expiring_hash(entry.has_expiring_fields() ? 1 : -1);
+  }
   // Removes the key from the table without moving any other key. The caller frees the entry.
   void erase(Position position, const Found& found);
 
@@ -209,6 +218,7 @@ class alignas(64) Table final : public SegmentOwner {
   bool shrink_segment(Position base, SegmentRef ref);
   void release_segment(Segment* segment);
 
+  void count_expiring_hash(int64_t change);
   WheelTick tick_of(int64_t deadline_ms) const;
   uint32_t* armed_ticks(const Segment* segment) const;
   bool reserve_armed(Segment* segment);

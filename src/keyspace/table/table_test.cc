@@ -42,8 +42,11 @@ struct Bench {
   LastFound last;
   size_t table_bytes = 0;
   Counter returned;
-  Table table{
-      {entries, last, segments, wheel, eviction, maps, table_bytes, returned, 0, kSlots}, 0, 0};
+  FieldTtlCounts field_ttls;
+  Table table{{entries, last, segments, wheel, eviction, maps, table_bytes, returned, field_ttls, 0,
+               kSlots},
+              0,
+              0};
 
   explicit Bench(PagePool* shared = nullptr) : pages(shared != nullptr ? *shared : own_pages) {
     entries.set_position_function(position_in_key);

@@ -131,6 +131,10 @@ class alignas(8) Entry {
   int64_t client_expiry_ms() const { return has_map_ttl() ? kNoExpiry : expiry_ms(); }
   // Whether the key has a TTL, or some of its members may have one.
   bool has_deadline() const { return (flags() & (kExpiry6 | kExpiry8 | kMembersExpire)) != 0; }
+  // Whether this is a hash that stores a field with a TTL, which may have expired already.
+  bool has_expiring_fields() const {
+    return (flags() & kMembersExpire) != 0 && type() == Type::kHash;
+  }
   // may_expire() and may_hold_expired() are also true for any key in a map, since such a key can
   // expire by being idle. Each is a single test of the flags, so keys outside of maps pay nothing
   // for that. may_hold_expired() covers members with a TTL too.

@@ -465,9 +465,9 @@ void EntryStore::set_integer(Handle handle, int64_t value) {
   set_access(entry);
 }
 
-void EntryStore::note_members_expire(Handle handle) {
-  char* block = pool_.at(handle);
-  set_flags(block, at(handle)->flags() | kMembersExpire);
+void EntryStore::set_members_expire(Handle handle, bool do_expire) {
+  const uint16_t others = at(handle)->flags() & static_cast<uint16_t>(~kMembersExpire);
+  set_flags(pool_.at(handle), do_expire ? others | kMembersExpire : others);
 }
 
 void EntryStore::set_sticky(Handle handle, bool is_sticky) {

@@ -102,7 +102,7 @@ class EntryStore {
   // changes nothing, if memory runs out.
   char* resize_value(Handle* handle, Encoding encoding, size_t bytes);
   void set_integer(Handle handle, int64_t value);
-  void note_members_expire(Handle handle);
+  void set_members_expire(Handle handle, bool do_expire);
   void set_sticky(Handle handle, bool is_sticky);  // see Entry::is_sticky()
   void set_map(Entry* entry, MapNumber map) const;
   void set_map_ttl(Entry* entry, bool is_map_ttl) const;  // see Entry::has_map_ttl()

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/random.h"
+#include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/values/collection.h"
 #include "types/listpack/edit.h"
 #include "types/listpack/entry_blob.h"
@@ -209,6 +210,7 @@ HashEdit::Set HashEdit::set_in_table(Bytes field, Bytes value, int64_t deadline_
     return Set::kAdded;
   }
   const bool expired = is_expired(location);
+  if (expired) keyspace_.field_ttl_counts().expired.add();
   if (deadline_ms == kKeepDeadline) deadline_ms = expired ? kNoDeadline : (*location).deadline_ms;
   armed_ |= deadline_ms != kNoDeadline;
   table_->set(location, value, deadline_ms);
@@ -243,6 +245,12 @@ bool HashEdit::erase(Bytes field) {
   return true;
 }
 
+bool HashEdit::expire(Bytes field) {
+  if (!erase(field)) return false;
+  keyspace_.field_ttl_counts().expired.add();
+  return true;
+}
+
 bool HashEdit::committed(std::initializer_list<Event> events) {
   bool first = true;
   for (const Event event : events) {
@@ -256,7 +264,9 @@ bool HashEdit::committed(std::initializer_list<Event> events) {
     first = false;
   }
   const bool empty = table_ != nullptr ? table_->elements() == 0 : View(found_->bytes()).empty();
-  return settled(keyspace_, db_, key_, found_, empty, armed_);
+  const bool has_lost_ttls =
+      table_ != nullptr && table_->elements_with_deadline() == 0 && found_->has_expiring_fields();
+  return settled(keyspace_, db_, key_, found_, empty, armed_ || has_lost_ttls);
 }
 
 bool HashEdit::store_table(Event event) {

@@ -150,6 +150,7 @@ class HashEdit {
   // Removes a field, and returns whether it existed. An expired field counts as missing, and is
   // left for the keyspace to remove.
   bool erase(Bytes field);
+  bool expire(Bytes field);  // like erase(), for a field that was given a time in the past
 
   // Ends the change, and announces the events in order. It stores a new table, removes an empty
   // hash, and schedules the expiry of fields. Returns false if there is no memory to store the
