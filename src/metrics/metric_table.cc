@@ -300,8 +300,6 @@ const Metric kMetricTable[] = {
      "bytes of scripts, their compiled code and the Lua interpreters"},
     {"Memory", "used_memory_lua", kGauge, field<&Stats::lua_bytes>,
      "bytes of the Lua interpreters"},
-    {"Memory", "used_memory_vm_total", kGauge, field<&Stats::lua_bytes>,
-     "Redis 7's name for used_memory_lua"},
     {"Memory", "number_of_functions", kGauge, field<&Stats::functions>, "loaded functions"},
     {"Memory", "number_of_libraries", kGauge, field<&Stats::libraries>,
      "loaded function libraries"},

@@ -106,6 +106,9 @@ void add_field(Exposition& out, const ServerStats& stats, const Metric& metric,
   if (metric.name == "mem_fragmentation_ratio")
     out.gauge("redis_memory_fragmentation_ratio",
               "mem_fragmentation_ratio, as some dashboards call it", *number);
+  if (metric.name == "total_system_memory")
+    out.gauge("redis_total_system_memory_bytes", "total_system_memory, as dashboards call it",
+              *number);
 }
 
 constexpr Metric cluster_info_metric(Bytes field, Bytes doc) {

@@ -70,7 +70,6 @@ constexpr Exception kExceptions[] = {
     {"used_memory_rss", "memory_used_rss_bytes"},
     {"used_memory_scripts", "memory_used_scripts_bytes"},
     {"used_memory_startup", "memory_used_startup_bytes"},
-    {"used_memory_vm_total", "memory_used_vm_total"},
 };
 
 }  // namespace

@@ -13,8 +13,8 @@ from tests.harness.marks import long
 from tests.harness.needs import require
 from tests.harness.slots import tag_of
 
-# These tell of the exporter, and not of the server.
-OF_THE_EXPORTER = re.compile(r"redis_(exporter_|target_scrape_|last_key_groups_scrape_)")
+# These tell of the exporter, and not of the server. Old versions take `subexpiry` for KeyDB's count of cached keys.
+OF_THE_EXPORTER = re.compile(r"redis_(exporter_|target_scrape_|last_key_groups_scrape_|db_keys_cached)")
 # These may go up and down between two readings. Of all others the exporter's value lies between ours.
 MOVING = re.compile(r"redis_(allocator_|mem_fragmentation_|mem_clients_|memory_used_rss_|client_recent_max_|"
                     r"connected_clients|latency_percentiles_usec$|start_time_|master_last_io_|connected_slave_lag_)")
@@ -91,6 +91,19 @@ def exporter(fixture: HttpFixture) -> str:
     use(node, tag_of(1))
     counts = [compare(fixture, server) for server in (master, replica, node, its_replica)]
     return f"{counts} series"
+
+
+def newer_series(fixture: HttpFixture) -> None:
+    """/metrics has the series that Debian's redis_exporter lacks, or gives only on request"""
+    server = fixture.server()
+    server.ask("HSETEX", "stays", "EX", 9000, "FIELDS", 1, "field", 1)
+    server.ask("HSETEX", "goes", "PXAT", 1, "FIELDS", 2, "one", 1, "other", 2)
+    server.ask("EVAL", "return 1", 0)
+    values = {name: value for (name, _), value in parse_metrics(server.get("/metrics").body.decode()).items()}
+    assert values["redis_db_keys_with_expiring_items"] == 1
+    assert values["redis_expired_subkeys_total"] == values["redis_expired_fields_total"] == 2
+    assert values["redis_total_system_memory_bytes"] == int(server.info("memory")["total_system_memory"])
+    assert values["redis_memory_used_lua_bytes"] > 0 and values["redis_eventloop_cycles_total"] > 0
 
 
 @long

@@ -21,7 +21,7 @@ SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.
                    *flushes.SCENARIOS, *memory_limits.SCENARIOS, prefixes.heaviest_prefixes,
                    exporter.prometheus, console.browser, browser_cluster.browser_cluster, browser_keys.browser_keys,
                    browser_health.browser_health, browser_health.browser_health_phone, browser_health.browser_refusals,
-                   client_loads.heaviest_clients])
+                   client_loads.heaviest_clients, exporter.newer_series])
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=25, sanitizers=SANITIZERS)
 
 
