@@ -106,6 +106,9 @@ void add_field(Exposition& out, const ServerStats& stats, const Metric& metric,
   if (metric.name == "mem_fragmentation_ratio")
     out.gauge("redis_memory_fragmentation_ratio",
               "mem_fragmentation_ratio, as some dashboards call it", *number);
+  if (metric.name == "total_system_memory")
+    out.gauge("redis_total_system_memory_bytes", "total_system_memory, as dashboards call it",
+              *number);
 }
 
 constexpr Metric cluster_info_metric(Bytes field, Bytes doc) {
@@ -244,6 +247,8 @@ void add_databases(Exposition& out, const ServerStats& stats) {
       [](const auto& db) { return db.keys; });
   add("redis_db_keys_expiring", "keys with a TTL, by `db`", always,
       [](const auto& db) { return db.expiring; });
+  add("redis_db_keys_with_expiring_items", "hashes that have a field with a TTL, by `db`", 0,
+      [](const auto& db) { return db.with_expiring_fields; });
   add("redis_db_avg_ttl_seconds", "always 0: TTLs are not sampled", 0,
       [](const auto&) { return 0; });
 }
