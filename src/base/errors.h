@@ -171,6 +171,9 @@ constexpr Bytes kReadClaimOnly =
     "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.";
 constexpr Bytes kReadClaimIdle = "ERR min-idle-time is not an integer or out of range";
 constexpr Bytes kReadClaimNegative = "ERR min-idle-time must be a positive integer";
+constexpr Bytes kReadMaxCount = "ERR MAXCOUNT must be a positive integer";
+constexpr Bytes kReadMaxSize = "ERR MAXSIZE must be a positive integer";
+constexpr Bytes kReadMaxCountBelowCount = "ERR MAXCOUNT must be greater than or equal to COUNT";
 constexpr Bytes kReadGroupMissing = "ERR Missing GROUP option for XREADGROUP";
 constexpr Bytes kReadLastOnly =
     "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "

@@ -26,7 +26,7 @@ def test_too_large_values(fixture: MapFixture) -> None:
         f"SETRANGE m:1 {TOO_LARGE} x; SETBIT m:new {8 * TOO_LARGE} 1; BITFIELD m:1 SET u8 {8 * TOO_LARGE} 1; "
         "BITOP NOT m:new text; SORT list ALPHA STORE m:1; SUNIONSTORE m:new set; SDIFFSTORE m:1 set absent; "
         "ZUNIONSTORE m:new 1 zset; ZRANGESTORE m:1 zset 0 -1; GEOSEARCHSTORE m:new zset FROMLONLAT 1 1 BYRADIUS 9 km; "
-        "LMOVE element m:new LEFT LEFT; BRPOPLPUSH element m:new 0")
+        "LMOVE element m:new LEFT LEFT; BRPOPLPUSH element m:new 0; LMOVEM element m:new LEFT LEFT COUNT 9 BULK")
     requests += [("RESTORE", "m:new", 0, client.call("DUMP", "text")),
                  ("MSET", "m:new", "x" * TOO_LARGE, "a", 1, "b", 1),
                  ("EVAL", "redis.call('SET', 'a', 1) return redis.pcall('RENAME', 'text', 'm:new')", 0)]
@@ -75,6 +75,8 @@ def test_full_queue_drains(fixture: MapFixture) -> None:
         client = fixture.connect(fixture.server({"m:*": "eviction none"}))
         run(client, [("RPUSH", "m:jobs", *["x" * 500] * 8), *lines(f"RPUSH other a; MAP.SET m:* max-size {limit}")])
         client.expect("LMOVE other m:new LEFT RIGHT", FULL)
+        client.expect("LMOVEM other m:new LEFT RIGHT", FULL)
+        run(client, lines("LMOVEM m:jobs m:few LEFT RIGHT COUNT 2 BULK; BLMOVEM m:few m:jobs LEFT LEFT 0 COUNT 2 OBO"))
         run(client, lines("LMOVE m:jobs m:busy LEFT RIGHT; RPOPLPUSH m:jobs m:busy; BLMOVE m:jobs m:other LEFT LEFT 0; "
                           "BRPOPLPUSH m:jobs m:busy 0; MULTI; LMOVE m:jobs m:last LEFT LEFT; EXEC"))
         assert client.call("LLEN", "m:jobs") == 3

@@ -73,6 +73,31 @@ void cmd_blmove(Context& cx, Args args) {
 
 void cmd_brpoplpush(Context& cx, Args args) { move_or_wait(cx, args, args[3]); }
 
+// -- BLMOVEM
+
+ListMultiMove blmovem_arguments(Context& cx, Args args) {
+  return *parse_list_multi_move(cx, args, 6);
+}
+
+bool has_enough_to_move(Context& cx, Args args, size_t key) {
+  return is_list(cx, args, key) &&
+         list_size(cx.keys.peek(args.key(key)).entry) >= blmovem_arguments(cx, args).count_min;
+}
+
+void take_many_to_other_list(Context& cx, Args args, size_t) {
+  move_elements(cx, args, blmovem_arguments(cx, args));
+}
+
+void cmd_blmovem(Context& cx, Args args) {
+  static constexpr KeyTaker kTaker{.type = Type::kList,
+                                   .has_some = has_enough_to_move,
+                                   .take = take_many_to_other_list,
+                                   .sources = 1};
+  if (!parse_list_multi_move(cx, args, 6)) return;
+  const std::optional<int64_t> until_ms = wait_until_argument(cx, args[5]);
+  if (until_ms) take_or_wait(cx, args, kTaker, *until_ms);
+}
+
 constexpr KeyUse kBlockingMoveKeys[] = {{{1, 1, 1}, "RW access delete"}, {{2, 2, 1}, "RW insert"}};
 
 constexpr CommandSpec kListBlockingRows[] = {
@@ -89,6 +114,20 @@ constexpr CommandSpec kListBlockingRows[] = {
          "until there is one.",
      .syntax = "source:key destination:key#1 wherefrom{LEFT | RIGHT} whereto{LEFT | RIGHT} "
                "timeout:double"},
+    {.name = "blmovem",
+     .run = cmd_blmovem,
+     .arity = -6,
+     .flags = kWrite | kDenyOom | kBlocking | kMovesElement,
+     .keys = {1, 2, 1},
+     .key_uses = kBlockingMoveKeys,
+     .since = "8.10.0",
+     .complexity = "O(N) where N is the number of elements that are moved",
+     .summary =
+         "Moves elements from an end of a list to an end of another, and returns them. Waits "
+         "until there are enough.",
+     .syntax = "source:key destination:key#1 wherefrom{LEFT | RIGHT} whereto{LEFT | RIGHT} "
+               "timeout:double "
+               "[how-many{selector{COUNT count | EXACTLY exactly:integer} ordering{OBO | BULK}}]"},
     {.name = "blmpop",
      .run = cmd_blmpop,
      .arity = -5,

@@ -62,6 +62,16 @@ inline void reply_and_pop(Context& cx, ListValue& list, ListEnd end, size_t coun
 // LMOVE, of its first key and its second.
 void move_element(Context& cx, Args args, ListEnd from, ListEnd to);
 
+// The arguments of LMOVEM and BLMOVEM.
+struct ListMultiMove {
+  ListEnd from = ListEnd::kFront, to = ListEnd::kFront;
+  size_t count_min = 1, count_max = 1;
+  bool keeps_order = true;  // BULK
+};
+// `count_at` is the index of COUNT or EXACTLY, if the request has one.
+std::optional<ListMultiMove> parse_list_multi_move(Context& cx, Args args, size_t count_at);
+void move_elements(Context& cx, Args args, const ListMultiMove& move);
+
 // "numkeys key ... LEFT|RIGHT [COUNT count]", from argument `at` on.
 struct ListMultiPop {
   ListEnd end = ListEnd::kFront;

@@ -157,6 +157,16 @@ TEST_CASE("aof import: commands of Redis 8 that this server says in other words"
         R"(["4-1", "", :-1, :0], ["5-1", "", :-1, :9]])");
 }
 
+TEST_CASE("aof import: LMOVEM of Redis 8.10") {
+  Importing importing;
+  write_file(importing.single,
+             requests({"SELECT 0", "RPUSH a 1 2 3 4", "LMOVEM a b LEFT LEFT EXACTLY 2 OBO", "MULTI",
+                       "LMOVEM a b RIGHT RIGHT COUNT 5 BULK", "EXEC"}));
+  CHECK(importing.import() == "read");
+  CHECK(importing.server.run("lrange b 0 -1") == R"(["2", "1", "3", "4"])");
+  CHECK(importing.server.run("exists a") == ":0");
+}
+
 TEST_CASE("aof import: what has no place here is named with its key") {
   Importing importing;
   for (const char* line : {"ARSET numbers 0 x", "ZUNIONSTORE numbers 1 z AGGREGATE MEDIAN"}) {

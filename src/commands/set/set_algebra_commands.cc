@@ -1,4 +1,5 @@
-// Sets: intersection, union and difference. Redis 7.0.15's replies.
+// Sets: intersection, union and difference. Redis 7.0.15's replies. SUNIONCARD and SDIFFCARD follow
+// the manual of Redis 8.10.
 //
 // No result of a read is built as a set unless it must be free of doubles (SUNION): members are
 // found, counted and replied as views into the sets, which nothing changes meanwhile.
@@ -6,10 +7,12 @@
 #include <optional>
 #include <vector>
 
+#include "base/numbers.h"
 #include "base/text.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "commands/set/set_support.h"
+#include "types/hyperloglog/hyperloglog.h"
 
 namespace cobnut {
 namespace {
@@ -60,27 +63,71 @@ void unite_sets(const Views& views, SetBuilder* result) {
   }
 }
 
-// Visits what is in the first of the sets and in none of the others. Where these are many and
-// small, their union answers with one lookup for all of them.
+// The sets after the first one. Where they are many and small, their union answers with one lookup
+// for all of them.
+class OtherSets {
+ public:
+  OtherSets(Context& cx, const Key& key, const Views& views)
+      : others_(views.begin() + 1, views.end()), united_(cx.keys.at(key).heap(), set_limits(cx)) {
+    size_t size_of_others = 0;
+    for (const SetView& other : others_) size_of_others += other.size();
+    if (others_.empty() || 2 * size_of_others >= views[0].size() * (others_.size() - 1)) return;
+    unite_sets(others_, &united_);
+    others_.clear();
+    if (!united_.empty()) others_.push_back(united_.view());
+  }
+  bool contain(const SetMember& member) const {
+    return std::ranges::any_of(others_, [&](const SetView& set) { return set.contains(member); });
+  }
+
+ private:
+  Views others_;
+  SetBuilder united_;
+};
+
+// Visits what is in the first of the sets and in none of the others.
 template <typename Visit>
 void subtract_sets(Context& cx, const Key& key, const Operands& sets, const Visit& visit) {
   if (sets.lacks_first) return;
-  const Views& views = sets.views;
-  const SetView& first = views[0];
-  if (views.size() == 1) return first.for_each(visit);
-  Views others(views.begin() + 1, views.end());
-  size_t size_of_others = 0;
-  for (const SetView& other : others) size_of_others += other.size();
-  SetBuilder united(cx.keys.at(key).heap(), set_limits(cx));
-  if (2 * size_of_others < first.size() * (others.size() - 1)) {
-    unite_sets(others, &united);
-    others.clear();
-    if (!united.empty()) others.push_back(united.view());
-  }
-  first.for_each([&](const SetMember& member) {
-    const auto has_it = [&](const SetView& other) { return other.contains(member); };
-    if (std::ranges::none_of(others, has_it)) visit(member);
+  const OtherSets others(cx, key, sets.views);
+  sets.views[0].for_each([&](const SetMember& member) {
+    if (!others.contain(member)) visit(member);
   });
+}
+
+// Counts up to `limit`. The members of the largest set are not copied. Sorts the sets.
+size_t count_union(Context& cx, const Key& key, Views& views, size_t limit) {
+  if (views.empty()) return 0;
+  std::ranges::sort(views, std::ranges::greater(), &SetView::size);
+  size_t count = views[0].living();
+  SetBuilder seen(cx.keys.at(key).heap(), set_limits(cx));
+  for (size_t i = 1; i < views.size() && count < limit; i++) {
+    views[i].visit_while([&](const SetMember& member) {
+      if (!views[0].contains(member) && seen.add(member)) count++;
+      return count < limit;
+    });
+  }
+  return std::min(count, limit);
+}
+
+// Estimates up to `limit` with a HyperLogLog, so it needs the same memory for sets of any size.
+size_t estimate_union(const Views& views, size_t limit) {
+  std::vector<uint8_t> registers(hll::kRegisters);
+  // An estimate reads all registers, so the distance between two of them doubles.
+  size_t visited = 0, next_estimate = limit;
+  bool is_below_limit = true;
+  for (size_t i = 0; i < views.size() && is_below_limit; i++) {
+    views[i].visit_while([&](const SetMember& member) {
+      char digits[kIntTextMax];
+      const hll::Rank rank = hll::rank_of(member.text(digits));
+      registers[rank.index] = std::max(registers[rank.index], rank.value);
+      if (++visited < next_estimate) return true;
+      next_estimate *= 2;
+      is_below_limit = hll::estimate(registers.data()) < limit;
+      return is_below_limit;
+    });
+  }
+  return std::min<size_t>(hll::estimate(registers.data()), limit);
 }
 
 void reply_members(Context& cx, const std::vector<SetText>& members) {
@@ -100,6 +147,36 @@ void store_set(Context& cx, Args args, SetBuilder& result, Event event) {
   if (!value_fits_map(cx, cx.keys.db(), key, result.value())) return;
   if (!written(cx, result.put(cx.keys.at(key), cx.keys.db(), key, found, event))) return;
   cx.reply.integer(static_cast<int64_t>(size));
+}
+
+struct CardOptions {
+  size_t limit = SIZE_MAX;
+  bool approximates = false;
+};
+
+// Parses "numkeys key ... [APPROX] [LIMIT limit]". Returns nothing if it has replied an error.
+std::optional<CardOptions> parse_card_options(Context& cx, Args args, bool may_approximate) {
+  const auto refuse = [&](Bytes error) {
+    cx.reply.error(error);
+    return std::nullopt;
+  };
+  const std::optional<int64_t> keys = parse_int(args[1]);
+  if (!keys || *keys < 1) return refuse(err::kNumkeysNotPositive);
+  if (static_cast<size_t>(*keys) > args.size() - 2) return refuse(err::kNumkeysTooMany);
+  CardOptions options;
+  for (size_t i = 2 + static_cast<size_t>(*keys); i < args.size(); i++) {
+    if (may_approximate && equal_ignore_case(args[i], "approx")) {
+      options.approximates = true;
+    } else if (i + 1 < args.size() && equal_ignore_case(args[i], "limit")) {
+      const std::optional<int64_t> limit = parse_int(args[++i]);
+      if (!limit || *limit < 0) return refuse(err::kLimitNegative);
+      options.limit = *limit == 0 ? SIZE_MAX : static_cast<size_t>(*limit);
+    } else {
+      return refuse(err::kSyntax);
+    }
+  }
+  ASSERT_EQ(args.key_count(), static_cast<size_t>(*keys));  // the router counts alike
+  return options;
 }
 
 // -- commands
@@ -127,24 +204,12 @@ void cmd_sinterstore(Context& cx, Args args) {
 }
 
 void cmd_sintercard(Context& cx, Args args) {
-  const std::optional<int64_t> keys = integer_argument(cx, args[1], err::kNumkeysNotPositive);
-  if (!keys) return;
-  if (*keys < 1) return cx.reply.error(err::kNumkeysNotPositive);
-  if (static_cast<size_t>(*keys) > args.size() - 2) return cx.reply.error(err::kNumkeysTooMany);
-  size_t limit = 0;  // none
-  for (size_t i = 2 + static_cast<size_t>(*keys); i < args.size(); i += 2) {
-    const bool is_limit = i + 1 < args.size() && equal_ignore_case(args[i], "limit");
-    if (!is_limit) return cx.reply.error(err::kSyntax);
-    const std::optional<int64_t> wanted = integer_argument(cx, args[i + 1], err::kLimitNegative);
-    if (!wanted) return;
-    if (*wanted < 0) return cx.reply.error(err::kLimitNegative);
-    limit = static_cast<size_t>(*wanted);
-  }
-  ASSERT_EQ(args.key_count(), static_cast<size_t>(*keys));  // the router counts alike
+  const std::optional<CardOptions> options = parse_card_options(cx, args, false);
+  if (!options) return;
   std::optional<Operands> sets = open_sets(cx, args, 0);
   if (!sets) return;
   size_t count = 0;
-  intersect_sets(*sets, [&](const SetMember&) { return ++count != limit; });
+  intersect_sets(*sets, [&](const SetMember&) { return ++count < options->limit; });
   cx.reply.integer(static_cast<int64_t>(count));
 }
 
@@ -156,6 +221,17 @@ void cmd_sunion(Context& cx, Args args) {
   cx.reply.set(result.size());
   if (result.empty()) return;
   result.view().for_each([&](const SetMember& member) { listpack::reply_bulk(cx.reply, member); });
+}
+
+void cmd_sunioncard(Context& cx, Args args) {
+  const std::optional<CardOptions> options = parse_card_options(cx, args, true);
+  if (!options) return;
+  std::optional<Operands> sets = open_sets(cx, args, 0);
+  if (!sets) return;
+  const size_t count = options->approximates
+                           ? estimate_union(sets->views, options->limit)
+                           : count_union(cx, args.key(0), sets->views, options->limit);
+  cx.reply.integer(static_cast<int64_t>(count));
 }
 
 void cmd_sunionstore(Context& cx, Args args) {
@@ -173,6 +249,19 @@ void cmd_sdiff(Context& cx, Args args) {
   subtract_sets(cx, args.key(0), *sets,
                 [&](const SetMember& member) { members.push_back(member); });
   reply_members(cx, members);
+}
+
+void cmd_sdiffcard(Context& cx, Args args) {
+  const std::optional<CardOptions> options = parse_card_options(cx, args, false);
+  if (!options) return;
+  const std::optional<Operands> sets = open_sets(cx, args, 0);
+  if (!sets) return;
+  if (sets->lacks_first) return cx.reply.integer(0);
+  const OtherSets others(cx, args.key(0), sets->views);
+  size_t count = 0;
+  sets->views[0].visit_while(
+      [&](const SetMember& member) { return others.contain(member) || ++count < options->limit; });
+  cx.reply.integer(static_cast<int64_t>(count));
 }
 
 void cmd_sdiffstore(Context& cx, Args args) {
@@ -197,6 +286,16 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .summary = "Returns the members of the first set that are in none of the others.",
      .syntax = "key...",
      .tips = "nondeterministic_output_order"},
+    {.name = "sdiffcard",
+     .run = cmd_sdiffcard,
+     .arity = -3,
+     .flags = kReadonly | kMovableKeys,
+     .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
+     .key_flags = "RO access",
+     .since = "8.10.0",
+     .complexity = "O(N) where N is the number of members in all sets",
+     .summary = "Returns how many members of the first set are in none of the others.",
+     .syntax = "numkeys key... [LIMIT limit:integer]"},
     {.name = "sdiffstore",
      .run = cmd_sdiffstore,
      .arity = -3,
@@ -253,6 +352,16 @@ constexpr CommandSpec kSetAlgebraRows[] = {
      .summary = "Returns the members that any of some sets has.",
      .syntax = "key...",
      .tips = "nondeterministic_output_order"},
+    {.name = "sunioncard",
+     .run = cmd_sunioncard,
+     .arity = -3,
+     .flags = kReadonly | kMovableKeys,
+     .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
+     .key_flags = "RO access",
+     .since = "8.10.0",
+     .complexity = "O(N) where N is the number of members in all sets",
+     .summary = "Returns how many members the union of some sets has.",
+     .syntax = "numkeys key... [APPROX] [LIMIT limit:integer]"},
     {.name = "sunionstore",
      .run = cmd_sunionstore,
      .arity = -3,

@@ -34,16 +34,20 @@ void StreamDelivery::assign(StreamId id, uint64_t deliveries) {
 
 void StreamDelivery::take_history(StreamId after) {
   is_history_ = true;
-  for (auto at = consumer_->pending().lower_bound(after.next()); at && items_.size() < limit_;
-       at.next()) {
+  for (auto at = consumer_->pending().lower_bound(after.next()); at && has_room(); at.next()) {
     items_.push_back({at.id()});
+    budget_.spend(stream_, at.id());
     if (stream_.contains(at.id())) assign(at.id(), group_.find_pending(at.id())->next_deliveries());
   }
 }
 
 void StreamDelivery::take_idle(int64_t idle_ms) {
   const int64_t now_ms = cx_.keys.now_ms();
-  for (const StreamId id : idle_entries(stream_, group_, idle_ms, now_ms, limit_)) {
+  claims_ = true;
+  const size_t limit = std::min(limit_, budget_.entries_left_max());
+  for (const StreamId id : idle_entries(stream_, group_, idle_ms, now_ms, limit)) {
+    if (!has_room()) break;
+    budget_.spend(stream_, id);
     const PendingEntry entry = *group_.find_pending(id);
     items_.push_back({id, std::max<int64_t>(now_ms - entry.idle_since_ms(), 0), entry.deliveries});
     assign(id, entry.next_deliveries());
@@ -53,15 +57,16 @@ void StreamDelivery::take_idle(int64_t idle_ms) {
 void StreamDelivery::take_new(bool acknowledges) {
   if (!stream_.has_entry_after(group_.last_id)) return;
   StreamValue::Reader reader(stream_, group_.last_id.next(), kStreamIdMax);
-  for (StreamEntry entry; items_.size() < limit_ && reader.next(&entry);) {
+  for (StreamEntry entry; has_room() && reader.next(&entry);) {
     items_.push_back({entry.id});
+    budget_.spend(entry);
     stream_.advance(group_, entry.id);
     has_read_on_ = true;
     if (!acknowledges) assign(entry.id, 1);
   }
 }
 
-// Without any record, the request itself would be recorded, and replicas may lack its CLAIM.
+// Without any record, the request itself would be recorded, and replicas may lack its options.
 void StreamDelivery::commit(const Key& key) const {
   stream_changed(cx_, key, Event::kNone);
   record_pending(cx_, key, group_, assigned_);
@@ -81,7 +86,7 @@ void StreamDelivery::reply() const {
       cx_.reply.array(2);
       reply_stream_id(cx_, item.id);
       cx_.reply.null_array();
-    } else if (is_history_) {
+    } else if (!claims_) {
       reply_stream_entry(cx_, entry, ids);
     } else {
       reply_stream_entry(cx_, entry, ids, 2);

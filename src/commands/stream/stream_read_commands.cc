@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
+#include "commands/stream/read_budget.h"
 #include "commands/stream/stream_delivery.h"
 #include "commands/stream/stream_parts.h"
 #include "executor/waits/key_waits.h"
@@ -18,11 +19,14 @@ struct ReadArguments {
   std::optional<int64_t> block_ms;
   std::optional<int64_t> claim_idle_ms;
   size_t limit = 0;  // entries of each stream; 0: all
+  size_t max_count = ReadBudget::kUnlimited, max_size = ReadBudget::kUnlimited;
   bool acknowledged = false;
   Bytes group, consumer;
   bool group_given = false;
   size_t streams_at = 0;  // the first key
   size_t streams = 0;
+
+  bool has_budget() const { return std::min(max_count, max_size) != ReadBudget::kUnlimited; }
 };
 
 // Where STREAMS stands, after options that are well formed; 0: nowhere.
@@ -30,7 +34,8 @@ size_t streams_index(std::span<const Bytes> argv) {
   for (size_t i = 1; i < argv.size(); i++) {
     if (equal_ignore_case(argv[i], "streams")) return i;
     if (equal_ignore_case(argv[i], "block") || equal_ignore_case(argv[i], "count") ||
-        equal_ignore_case(argv[i], "claim")) {
+        equal_ignore_case(argv[i], "claim") || equal_ignore_case(argv[i], "maxcount") ||
+        equal_ignore_case(argv[i], "maxsize")) {
       i++;
     } else if (equal_ignore_case(argv[i], "group")) {
       i += 2;
@@ -49,6 +54,15 @@ KeyRange read_keys(std::span<const Bytes> argv) {
 
 bool may_wait(std::span<const Bytes> argv) {
   return has_option(argv.first(streams_index(argv)), {"block"});
+}
+
+// Returns false if it has replied with `error`.
+bool parse_budget(Context& cx, Bytes text, Bytes error, size_t* budget) {
+  const std::optional<int64_t> number = integer_argument(cx, text, error);
+  if (!number) return false;
+  if (*number <= 0) return failed(cx, error);
+  *budget = static_cast<size_t>(*number);
+  return true;
 }
 
 std::optional<ReadArguments> parse_read(Context& cx, Args args) {
@@ -85,11 +99,17 @@ std::optional<ReadArguments> parse_read(Context& cx, Args args) {
     } else if (equal_ignore_case(args[i], "noack")) {
       if (!arguments.of_group) return nothing(cx, err::kReadNoackOnly);
       arguments.acknowledged = true;
+    } else if (equal_ignore_case(args[i], "maxcount") && behind > 0) {
+      if (!parse_budget(cx, args[++i], err::kReadMaxCount, &arguments.max_count))
+        return std::nullopt;
+    } else if (equal_ignore_case(args[i], "maxsize") && behind > 0) {
+      if (!parse_budget(cx, args[++i], err::kReadMaxSize, &arguments.max_size)) return std::nullopt;
     } else {
       return nothing(cx, err::kSyntax);
     }
   }
   if (arguments.of_group && !arguments.group_given) return nothing(cx, err::kReadGroupMissing);
+  if (arguments.max_count < arguments.limit) return nothing(cx, err::kReadMaxCountBelowCount);
   return arguments;
 }
 
@@ -227,7 +247,9 @@ void see_consumers(Context& cx, Args args, const std::vector<StreamSource>& sour
 void reply_for_consumer(Context& cx, const Key& key, const StreamSource& source,
                         const ReadArguments& arguments) {
   if (source.history) {
-    StreamDelivery delivery(cx, *source.stream, *source.group, arguments.consumer, arguments.limit);
+    ReadBudget unlimited(ReadBudget::kUnlimited, ReadBudget::kUnlimited);
+    StreamDelivery delivery(cx, *source.stream, *source.group, arguments.consumer, arguments.limit,
+                            unlimited);
     delivery.take_history(source.after);
     delivery.commit(key);
     return delivery.reply();
@@ -263,18 +285,44 @@ void reply_sources(Context& cx, Args args, const ReadArguments& arguments,
   }
 }
 
-// The same as read_sources(), with CLAIM.
-bool claim_sources(Context& cx, Args args, const ReadArguments& arguments,
-                   std::span<const StreamSource> sources) {
+// The same as reply_sources(), for XREAD with a budget.
+void reply_within_budget(Context& cx, Args args, const ReadArguments& arguments,
+                         std::span<const StreamSource> sources) {
+  ReadBudget budget(arguments.max_count, arguments.max_size);
+  std::vector<size_t> counts;
+  for (const StreamSource& source : sources) {
+    if (budget.is_spent()) break;
+    budget.begin_stream(args.key(source.index).bytes);
+    size_t& count = counts.emplace_back(0);
+    StreamValue::Reader reader(*source.stream, source.after.next(), kStreamIdMax);
+    for (StreamEntry entry; !budget.is_spent() && reader.next(&entry);) {
+      budget.spend(entry);
+      if (++count == arguments.limit) break;
+    }
+  }
+  begin_streams(cx, counts.size());
+  for (size_t i = 0; i < counts.size(); i++) {
+    begin_stream(cx, args.key(sources[i].index).bytes);
+    reply_stream_range(cx, *sources[i].stream, sources[i].after.next(), kStreamIdMax, counts[i]);
+  }
+}
+
+// The same as read_sources(), for XREADGROUP with CLAIM or a budget.
+bool deliver_sources(Context& cx, Args args, const ReadArguments& arguments,
+                     std::span<const StreamSource> sources) {
+  ReadBudget budget(arguments.max_count, arguments.max_size);
   std::vector<std::pair<Bytes, StreamDelivery>> deliveries;
   for (const StreamSource& source : sources) {
+    if (budget.is_spent()) break;
     const Key key = args.key(source.index);
-    const bool has_grown = source.group->index_by_age(*source.stream);
-    StreamDelivery delivery(cx, *source.stream, *source.group, arguments.consumer, arguments.limit);
+    budget.begin_stream(key.bytes);
+    const bool has_grown = arguments.claim_idle_ms && source.group->index_by_age(*source.stream);
+    StreamDelivery delivery(cx, *source.stream, *source.group, arguments.consumer, arguments.limit,
+                            budget);
     if (source.after != kStreamIdMax) {
       delivery.take_history(source.after);
     } else {
-      delivery.take_idle(*arguments.claim_idle_ms);
+      if (arguments.claim_idle_ms) delivery.take_idle(*arguments.claim_idle_ms);
       delivery.take_new(arguments.acknowledged);
     }
     if (delivery.has_reply() || has_grown) delivery.commit(key);
@@ -293,10 +341,13 @@ bool claim_sources(Context& cx, Args args, const ReadArguments& arguments,
 bool read_sources(Context& cx, Args args, const ReadArguments& arguments,
                   std::vector<StreamSource> sources) {
   if (arguments.of_group) see_consumers(cx, args, sources, arguments.consumer);
-  if (arguments.claim_idle_ms) return claim_sources(cx, args, arguments, sources);
+  if (arguments.of_group && (arguments.claim_idle_ms || arguments.has_budget()))
+    return deliver_sources(cx, args, arguments, sources);
   keep_readable(sources, arguments.limit);
-  if (!sources.empty()) reply_sources(cx, args, arguments, sources);
-  return !sources.empty();
+  if (sources.empty()) return false;
+  arguments.has_budget() ? reply_within_budget(cx, args, arguments, sources)
+                         : reply_sources(cx, args, arguments, sources);
+  return true;
 }
 
 // -- waiting
@@ -376,7 +427,8 @@ constexpr CommandSpec kStreamReadRows[] = {
      .since = "5.0.0",
      .complexity = "O(log N + M) for each stream, where M is the number of entries returned",
      .summary = "Returns the entries behind an id from each of several streams.",
-     .syntax = "[COUNT count] [BLOCK milliseconds] STREAMS streams{key... id...}"},
+     .syntax = "[COUNT count] [MAXCOUNT maxcount:integer@8.10.0] [MAXSIZE maxsize:integer@8.10.0] "
+               "[BLOCK milliseconds] STREAMS streams{key... id...}"},
     {.name = "xreadgroup",
      .run = cmd_xread,
      .arity = -7,
@@ -387,8 +439,10 @@ constexpr CommandSpec kStreamReadRows[] = {
      .since = "5.0.0",
      .complexity = "O(log N) for each stream and each of the entries returned",
      .summary = "Returns new or pending entries of several streams to a consumer of a group.",
-     .syntax = "GROUP group-block{group consumer} [COUNT count] [BLOCK milliseconds] "
-               "[CLAIM min-idle-time:integer@8.4.0] [NOACK] STREAMS streams{key... id...}"},
+     .syntax =
+         "GROUP group-block{group consumer} [COUNT count] "
+         "[MAXCOUNT maxcount:integer@8.10.0] [MAXSIZE maxsize:integer@8.10.0] [BLOCK milliseconds] "
+         "[CLAIM min-idle-time:integer@8.4.0] [NOACK] STREAMS streams{key... id...}"},
 };
 
 }  // namespace

@@ -20,10 +20,13 @@ GROUPS = {
 # They wait, answer at random without a rule, reach out to another server, or are made of subcommands of their own.
 LEFT_OUT = {b"wait", b"waitaof", b"migrate", b"pfdebug", b"pfselftest", b"flushall"}
 LEFT_OUT |= {b"object|help", b"xgroup|help", b"xinfo|help"}  # in our own words
-LEFT_OUT |= {b"blpop", b"brpop", b"blmove", b"blmpop", b"brpoplpush", b"bzpopmin", b"bzpopmax", b"bzmpop"}
+LEFT_OUT |= {b"blpop", b"brpop", b"blmove", b"blmovem", b"blmpop", b"brpoplpush", b"bzpopmin", b"bzpopmax", b"bzmpop"}
 # Their outcome depends on the clock, and on the make of a replica. extended_streams.py sends them.
 LEFT_OUT |= {b"xnack", b"xcfgset", b"xidmprecord"}
 LEFT_OUT_ARGUMENTS = {(b"xadd", b"idmp"), (b"xreadgroup", b"min-idle-time")}
+# Redis has these since 8.10, and the references are older.
+LEFT_OUT |= {b"lmovem", b"sdiffcard", b"sunioncard"}
+LEFT_OUT_ARGUMENTS |= {(command, name) for command in (b"xread", b"xreadgroup") for name in (b"maxcount", b"maxsize")}
 LEXICAL = {b"zrangebylex", b"zrevrangebylex", b"zlexcount", b"zremrangebylex"}
 SAMPLING = {b"hrandfield", b"srandmember", b"zrandmember"}
 

@@ -99,6 +99,20 @@ def assert_scripts_ran(server: Server) -> None:
         assert client.call_all([("SELECT", 3), ("GET", "k")])[1] == b"argument"
 
 
+def moves_of_redis_810(fixture: PeerFixture) -> None:
+    """A replica applies LMOVEM, and keeps its result over a restart."""
+    replica, send = fixture.replica_of_script("--appendonly yes")
+    send([line.split() for line in (
+        "RPUSH a 1 2 3 4 5 6", "LMOVEM a b LEFT LEFT EXACTLY 2 OBO", "MULTI", "LMOVEM a c RIGHT RIGHT COUNT 3 BULK",
+        "LMOVEM c c LEFT LEFT COUNT 3 OBO", "EXEC", "BLMOVEM a b LEFT RIGHT 0", "BLMOVEM a b LEFT RIGHT 0")])
+    assert_failures(replica, 0)
+    expected = [[], [b"2", b"1", b"3"], [b"6", b"5", b"4"]]
+    assert [replica.ask("LRANGE", key, 0, -1) for key in "abc"] == expected
+    replica.stop()
+    replica.start()
+    assert [replica.ask("LRANGE", key, 0, -1) for key in "abc"] == expected
+
+
 def verbatim_scripts(fixture: PeerFixture) -> None:
     replica, send = fixture.replica_of_script("--appendonly yes")
     sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
@@ -296,7 +310,8 @@ def field_ttls_of_real_replica(fixture: PeerFixture, program: str) -> None:
     assert middle.info("stats")["sync_full"] == "1"
 
 
-ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, field_ttls_for_each_kind])
+ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, moves_of_redis_810,
+              field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
                        field_ttls_of_real_replica])
 ONCE |= named(conditions.ONCE + streams.ONCE)

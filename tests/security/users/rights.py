@@ -13,6 +13,8 @@ OTHER_KEYS = [
     "XREAD COUNT 1 STREAMS in out 0 0", "XREADGROUP GROUP streams streams STREAMS out >", "XINFO STREAM out",
     "BLPOP in out 1", "BLMPOP 1 2 in out LEFT", "LMOVE in out LEFT LEFT", "BITOP OR in out", "PFMERGE in out",
     "OBJECT ENCODING out", "MEMORY USAGE out", "EVAL return 1 out", "LCS in out", "MOVE out 1", "DUMP out",
+    "LMOVEM in out LEFT LEFT COUNT 2 BULK", "BLMOVEM out in LEFT LEFT 1", "SUNIONCARD 2 in out", "SDIFFCARD 2 in out",
+    "XREAD MAXCOUNT 1 MAXSIZE 1 STREAMS in out 0 0",
 ]
 
 
