@@ -10,6 +10,7 @@
 #include "base/files.h"
 #include "base/text.h"
 #include "config/map_fields.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 
 namespace cobnut {
@@ -32,6 +33,11 @@ Bytes not_settable(const Options& options, const Option& option, Bytes value, bo
 // that, the name as it was written.
 Bytes name_in_table(const Option& option, Bytes written) {
   return equal_ignore_case(option.name, written) ? option.name : option.alias;
+}
+
+std::string shown_text(const Options& options, const Option& option) {
+  const std::string text = option_text(options, option);
+  return option.check == check_notifications ? shown_notifications(text) : text;
 }
 
 struct Change {
@@ -58,14 +64,14 @@ Error config_set_failed(Bytes name, Bytes why) {
 std::vector<std::pair<std::string, std::string>> config_get(const Options& options, Bytes pattern) {
   std::vector<std::pair<std::string, std::string>> found;
   if (const Option* const named = find_option(pattern)) {
-    found.emplace_back(name_in_table(*named, pattern), option_text(options, *named));
+    found.emplace_back(name_in_table(*named, pattern), shown_text(options, *named));
     return found;
   }
   for (const Option& option : option_table()) {
     if (option.hidden) continue;
     for (const Bytes name : {option.name, option.alias}) {
       if (!name.empty() && glob_match(pattern, name, true))
-        found.emplace_back(name, option_text(options, option));
+        found.emplace_back(name, shown_text(options, option));
     }
   }
   return found;

@@ -115,21 +115,27 @@ std::string check_percentiles(std::string& text) {
   return {};
 }
 
-// The classes in Redis's order; A stands for all but m and n, and then n is not shown, as on Redis.
+// Puts the classes in the order of Redis 8.8.
 std::string check_notifications(std::string& text) {
-  constexpr Bytes kAll = "g$lshzxetd";
-  if (text.find_first_not_of("Ag$lshzxeKEtmdn") != std::string::npos)
-    return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+  constexpr Bytes kLetters = "Ag$lshzxeKEtmdnocaSTIV";
+  if (text.find_first_not_of(kLetters) != std::string::npos)
+    return "Invalid event class character. Use '" + std::string(kLetters) + "'.";
   const auto has = [&](char c) { return text.find(c) != std::string::npos; };
-  std::string shown;
-  if (has('A') || std::ranges::all_of(kAll, has)) {
-    shown = "A";
+  std::string sorted;
+  if (has('A') || std::ranges::all_of(kEventClassesOfAll, has)) {
+    sorted = "A";
   } else {
-    for (const char c : kAll) shown += has(c) ? std::string(1, c) : "";
+    for (const char c : kEventClassesOfAll) sorted += has(c) ? std::string(1, c) : "";
   }
-  for (const char c : Bytes("nKEm")) shown += has(c) ? std::string(1, c) : "";
-  text = shown;
+  for (const char c : Bytes("nocKEmSTIV")) sorted += has(c) ? std::string(1, c) : "";
+  text = sorted;
   return {};
+}
+
+std::string shown_notifications(std::string text) {
+  if (text.starts_with('A'))
+    std::erase_if(text, [](char c) { return c == 'n' || c == 'o' || c == 'c'; });
+  return text;
 }
 
 std::string check_save(std::string& text) {

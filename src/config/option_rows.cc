@@ -233,9 +233,9 @@ const Option kTable[] = {
      .doc =
          "Which changes of keys are published. K: on __keyspace@<db>__:<key>, E: on "
          "__keyevent@<db>__:<event>; and for which events: g generic, $ string, l list, s set, h "
-         "hash, z sorted set, t stream, x expired, e evicted, n new, m miss, or A for all but n "
-         "and "
-         "m."},
+         "hash, z sorted set, t stream, x expired, e evicted, d JSON, or A for these; and n new, m "
+         "miss, o overwritten, c type changed. S, T, I and V publish the changed fields of "
+         "hashes."},
     {.table = "keyspace",
      .name = "tracking-table-max-keys",
      .field = &Options::tracking_table_max_keys,

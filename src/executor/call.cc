@@ -1,11 +1,14 @@
 #include "executor/call.h"
 
+#include <optional>
+
 #include "base/assert.h"
 #include "base/ticks.h"
 #include "command_api/changes/effects.h"
 #include "command_api/command.h"
 #include "command_api/key_access.h"
 #include "executor/admission/request_keys.h"
+#include "executor/event_details.h"
 #include "executor/import_scope.h"
 #include "executor/stats/command_clock.h"
 #include "executor/stores/store_changes.h"
@@ -45,6 +48,17 @@ namespace {
   });
 }
 
+template <typename Function>
+[[gnu::noinline]] void perform_with_old_values(Context& cx, const Args& args, Function function) {
+  const bool has_stores = cx.server.write_guards.has(WriteGuard::kStores);
+  OldValues old = has_stores ? old_values_of(cx, args) : OldValues();
+  std::optional<EventDetails> details;
+  if (cx.server.write_guards.has(WriteGuard::kEventDetails)) details.emplace(cx, args);
+  function(cx);
+  if (details) details->add_to_changes();
+  if (has_stores) note_store_changes(cx, args, std::move(old));
+}
+
 }  // namespace
 
 [[gnu::cold]] Outcome Call::refuse(CallSite site, Bytes error) {
@@ -79,10 +93,8 @@ Outcome Call::perform_recorded(Function function) {
   Context cx = context();
   Effects* const effects = keys.effects();
   if (effects != nullptr) effects->begin_command(client_.id);
-  if (effects != nullptr && server_.write_guards.has(WriteGuard::kStores)) [[unlikely]] {
-    OldValues old = old_values_of(cx, request_.args);
-    function(cx);
-    note_store_changes(cx, request_.args, std::move(old));
+  if (effects != nullptr && server_.write_guards.needs_old_values()) [[unlikely]] {
+    perform_with_old_values(cx, request_.args, function);
   } else {
     function(cx);
   }

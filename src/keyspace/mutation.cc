@@ -108,6 +108,8 @@ constexpr EventRow kEvents[] = {
     {Event::kInvalidated, "evicted", 'e'},
     {Event::kLoaded, "", '-'},
     {Event::kOutdated, "", '-'},
+    {Event::kOverwritten, "overwritten", 'o'},
+    {Event::kTypeChanged, "type_changed", 'c'},
 };
 
 consteval bool in_order() {

@@ -114,6 +114,9 @@ enum class Event : uint8_t {
   // kLoaded and kOutdated send no keyspace notification.
   kLoaded,    // the key was loaded from a backing store
   kOutdated,  // like kInvalidated, but for an absent key; it is not recorded
+  // These two accompany the event of a command that replaces a value. No Mutation has them.
+  kOverwritten,
+  kTypeChanged,
   kCount,
 };
 const char* event_name(Event event);

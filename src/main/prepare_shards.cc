@@ -88,7 +88,7 @@ Status prepare_shards(Server& server, const Options& options, size_t threads) {
   server.follow_maxmemory();
   server.follow_import_mode();
   for (Shard* shard : server.shards) shard->keyspace.maps().pause_idling();  // until all is loaded
-  server.notifications.follow_options();
+  server.follow_notifications();
   server.tracking.prepare();
   return Ok{};
 }

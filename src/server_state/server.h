@@ -74,19 +74,25 @@ class LoopWaker {
 // The conditions that may refuse a write. The guards share one atomic word, so a write checks
 // all of them with one load. executor/admission/admission.cc finds the error, if any. Any thread.
 enum class WriteGuard : uint8_t {
-  kSaver,        // the last save has failed
-  kLog,          // the disk of the append-only log is full or has failed
-  kReplication,  // this server is a read-only replica, or lacks replicas
-  kBackups,      // the backups have not answered for too long
-  kMaps,         // some map has a limit
-  kStores,       // some map has a store
-  kTier,         // values may be cold. This refuses no write, and only counts for has_gates()
+  kSaver,         // the last save has failed
+  kLog,           // the disk of the append-only log is full or has failed
+  kReplication,   // this server is a read-only replica, or lacks replicas
+  kBackups,       // the backups have not answered for too long
+  kMaps,          // some map has a limit
+  kStores,        // some map has a store
+  kTier,          // values may be cold. This refuses no write, and only counts for has_gates()
+  kEventDetails,  // notifications name fields or overwrites. This refuses no write either
 };
 
 class WriteGuards {
  public:
   bool any() const {
-    return (word_.load(std::memory_order_relaxed) & ~bit_of(WriteGuard::kTier)) != 0;
+    const uint32_t harmless = bit_of(WriteGuard::kTier) | bit_of(WriteGuard::kEventDetails);
+    return (word_.load(std::memory_order_relaxed) & ~harmless) != 0;
+  }
+  // Whether stores or notifications have to look at the keys of a write before it runs.
+  bool needs_old_values() const {
+    return (word_.load() & (bit_of(WriteGuard::kStores) | bit_of(WriteGuard::kEventDetails))) != 0;
   }
   // Whether a request may have to wait for a value from a store or the tier.
   bool has_gates() const {
@@ -215,6 +221,12 @@ struct Server {
   void follow_maxmemory();
   // Passes the option import-mode on to the shards. REQUIRES: all shards are held, or no loop runs.
   void follow_import_mode();
+  // Passes the option notify-keyspace-events on. REQUIRES: the same.
+  void follow_notifications() {
+    notifications.follow_options();
+    write_guards.set(WriteGuard::kEventDetails,
+                     notifications.notifies_overwrites() || notifications.notifies_subkeys());
+  }
   uint64_t commands_run() const;  // Returns the total over `stats`.
   template <typename Field>
   uint64_t sum(Field LoopCounters::*field) const {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
 
 #include "base/numbers.h"
 #include "base/text.h"
@@ -140,8 +141,7 @@ Key Effects::keep(const Key& key) {
   return {Bytes(copy, key.bytes.size()), key.position};
 }
 
-void Effects::on_mutation(const Mutation& mutation) {
-  const uint64_t by = is_by_server(mutation.event) ? 0 : client_;
+[[gnu::always_inline]] inline void Effects::add_change(const Mutation& mutation, uint64_t by) {
   changes_.push_back({.kind = mutation.kind,
                       .event = mutation.event,
                       .made = mutation.made,
@@ -151,10 +151,48 @@ void Effects::on_mutation(const Mutation& mutation) {
                       .map_ttl = mutation.map_ttl,
                       .sets_expiry = mutation.sets_expiry});
   has_map_ttl_ |= mutation.map_ttl != Mutation::MapTtl::kNone;
-  if (!with_records_) return;
-  if (mutation.made) made_ = mutation.key.position;
-  if (is_by_server(mutation.event) && mutation.kind != Mutation::Kind::kNotice)
-    write_expired(mutation);
+  if (with_records_ && mutation.made) made_ = mutation.key.position;
+}
+
+[[gnu::noinline]] void Effects::add_change_by_server(const Mutation& mutation) {
+  add_change(mutation, 0);
+  if (mutation.event == Event::kHexpired && !mutation.members.empty()) {
+    argv_.assign(mutation.members.begin(), mutation.members.end());
+    note_subkeys(changes_of_command().size() - 1, argv_);
+  }
+  if (with_records_ && mutation.kind != Mutation::Kind::kNotice) write_expired(mutation);
+}
+
+void Effects::on_mutation(const Mutation& mutation) {
+  is_by_server(mutation.event) ? add_change_by_server(mutation) : add_change(mutation, client_);
+}
+
+void Effects::note_overwrite(size_t index, bool changes_type) {
+  changes_[first_change_ + index].detail =
+      changes_type ? Change::Detail::kTypeChanged : Change::Detail::kOverwritten;
+}
+
+// The key is copied once more, right after the span of its subkeys. A field for that span would
+// make every Change larger.
+void Effects::note_subkeys(size_t index, std::span<const Bytes> subkeys) {
+  Bytes* const copies = static_cast<Bytes*>(keys_.allocate(subkeys.size_bytes(), alignof(Bytes)));
+  for (size_t i = 0; i < subkeys.size(); i++)
+    std::construct_at(copies + i, keep(Key(subkeys[i], 0)).bytes);
+  const std::span<const Bytes> kept(copies, subkeys.size());
+  Change& change = changes_[first_change_ + index];
+  const Bytes name = change.key.bytes;
+  char* const block = static_cast<char*>(keys_.allocate(sizeof kept + name.size(), 1));
+  memcpy(block, &kept, sizeof kept);
+  std::ranges::copy(name, block + sizeof kept);
+  change.key = Key(Bytes(block + sizeof kept, name.size()), change.key.position);
+  change.detail = Change::Detail::kSubkeys;
+}
+
+std::span<const Bytes> Effects::Change::subkeys() const {
+  DEBUG_ASSERT(detail == Detail::kSubkeys);
+  std::span<const Bytes> kept;
+  memcpy(static_cast<void*>(&kept), key.bytes.data() - sizeof kept, sizeof kept);
+  return kept;
 }
 
 void Effects::note_read(uint64_t client, const Args& args) {

@@ -87,11 +87,15 @@ class Effects final : public MutationListener {
     // A change to whole databases: `db` was flushed, all were, or `db` and `other_db` were swapped.
     enum class Whole : uint8_t { kNo, kFlushed, kAllFlushed, kSwapped };
     Whole whole = Whole::kNo;
+    // What keyspace notifications tell beyond the event. kTypeChanged implies kOverwritten.
+    enum class Detail : uint8_t { kNone, kOverwritten, kTypeChanged, kSubkeys };
+    Detail detail = Detail::kNone;
     uint16_t other_db = 0;
     Mutation::MapTtl map_ttl = Mutation::MapTtl::kNone;
     bool sets_expiry = false;
 
     bool is_whole() const { return whole != Whole::kNo; }
+    std::span<const Bytes> subkeys() const;  // REQUIRES: `detail` is kSubkeys
   };
   struct Read {
     size_t changes_before;
@@ -174,6 +178,9 @@ class Effects final : public MutationListener {
   void note_written(int db, const Key& key);
   // While this is set, commands repeat a record that has Record::has_map_ttl.
   void set_repeats_map_ttl(bool repeats) { repeats_map_ttl_ = repeats; }
+  // These set the Change::detail of changes_of_command()[index].
+  void note_overwrite(size_t index, bool changes_type);
+  void note_subkeys(size_t index, std::span<const Bytes> subkeys);
   // A client that tracking.h follows has read the keys of this request.
   void note_read(uint64_t client, const Args& args);
   // With has_weaker_maps(): a reply waits only as the maps of its request's keys require.
@@ -243,6 +250,8 @@ class Effects final : public MutationListener {
   const Shard& first_shard() const;
   void take_settings(const Shard& shard);
   Key keep(const Key& key);
+  void add_change(const Mutation& mutation, uint64_t by);
+  void add_change_by_server(const Mutation& mutation);
   void note_whole(Change::Whole whole, int db = 0, int other_db = 0);
   void record_command(Context& cx, const Args& args);
   bool collect_changed();

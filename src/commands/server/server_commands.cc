@@ -165,7 +165,7 @@ void cmd_config_set(Context& cx, Args args) {
   apply_log_options(cx.server.options.current());
   if (concerns_shards(args)) {
     cx.server.maps.follow(cx.server.options.current());
-    cx.server.notifications.follow_options();
+    cx.server.follow_notifications();
     cx.server.follow_import_mode();
   }
   cx.reply.ok();

@@ -15,7 +15,7 @@ from tests.harness.loads import master_load
 from tests.harness.runner import named
 from tests.harness.zips import zip_strict
 
-from . import conditions, streams
+from . import conditions, notifications, streams
 from .fixture import PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
 
 LATER = 33_000_000_000_000  # Unix time in ms
@@ -314,8 +314,8 @@ ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_81
               field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
                        field_ttls_of_real_replica])
-ONCE |= named(conditions.ONCE + streams.ONCE)
-FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + streams.FOR_EACH_PEER)
+ONCE |= named(conditions.ONCE + notifications.ONCE + streams.ONCE)
+FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + notifications.FOR_EACH_PEER + streams.FOR_EACH_PEER)
 SUITE = Suite(__doc__, ONCE | FOR_EACH_PEER, options="--peers redis", seconds=10)
 
 
