@@ -181,6 +181,21 @@ def field_ttls_for_each_kind(fixture: PeerFixture) -> None:
 
 # -- with a real server
 
+def moves_for_older_replica(fixture: PeerFixture, program: str) -> None:
+    """A replica that lacks the commands of Redis 8.10 gets their effects."""
+    master = fixture.start("master", flags="--notify-keyspace-events AocKESTIV")
+    replica = fixture.start("replica", program, master=master.port)
+    catch_up(master, replica)
+    master.ask("RPUSH", "a", *range(3000))
+    do(master, f"PEXPIREAT a {LATER}", "LMOVEM a a LEFT LEFT COUNT 3000 OBO", "LMOVEM a a RIGHT RIGHT COUNT 5 OBO",
+       "BLMOVEM a b RIGHT LEFT 0 EXACTLY 2500 BULK", "LMOVEM b c LEFT RIGHT COUNT 9999 OBO", "HSET h f 1",
+       "XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 0",
+       "XREADGROUP GROUP g one MAXCOUNT 1 STREAMS s >", "XREADGROUP GROUP g two MAXSIZE 1 STREAMS s >")
+    catch_up(master, replica)
+    assert_equal(master, replica, "LMOVEM")
+    assert "CRITICAL" not in replica.log()
+
+
 def command_list(fixture: PeerFixture, program: str) -> None:
     """Each command and option that can change data is applied, or it counts as a failure."""
     master = fixture.start("master", program)
@@ -313,7 +328,7 @@ def field_ttls_of_real_replica(fixture: PeerFixture, program: str) -> None:
 ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, moves_of_redis_810,
               field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
-                       field_ttls_of_real_replica])
+                       field_ttls_of_real_replica, moves_for_older_replica])
 ONCE |= named(conditions.ONCE + notifications.ONCE + streams.ONCE)
 FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + notifications.FOR_EACH_PEER + streams.FOR_EACH_PEER)
 SUITE = Suite(__doc__, ONCE | FOR_EACH_PEER, options="--peers redis", seconds=10)
