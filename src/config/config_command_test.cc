@@ -278,10 +278,11 @@ TEST_CASE("options without effect are checked and shown as on redis-server 7.0.1
   const Case rows[] = {
       {"notify-keyspace-events", "gn$", "g$n"},
       {"notify-keyspace-events", "mKEA", "AKEm"},
-      {"notify-keyspace-events", "AKEmnt", "AnKEm"},
+      {"notify-keyspace-events", "VITSmEKcondatexzhsl$g", "AKEmSTIV"},
+      {"notify-keyspace-events", "VITSmEKcondtexzhsl$g", "g$lshzxetdnocKEmSTIV"},
       {"notify-keyspace-events", "", ""},
       {"notify-keyspace-events", "zz!", nullptr,
-       "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."},
+       "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'."},
       {"oom-score-adj-values", "5 2 3", "5 2 3"},
       {"oom-score-adj-values", "1 2", nullptr, "wrong number of arguments"},
       {"oom-score-adj-values", "1 2 3000", nullptr,

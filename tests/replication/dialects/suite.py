@@ -15,7 +15,7 @@ from tests.harness.loads import master_load
 from tests.harness.runner import named
 from tests.harness.zips import zip_strict
 
-from . import conditions, streams
+from . import conditions, notifications, streams
 from .fixture import PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
 
 LATER = 33_000_000_000_000  # Unix time in ms
@@ -99,6 +99,20 @@ def assert_scripts_ran(server: Server) -> None:
         assert client.call_all([("SELECT", 3), ("GET", "k")])[1] == b"argument"
 
 
+def moves_of_redis_810(fixture: PeerFixture) -> None:
+    """A replica applies LMOVEM, and keeps its result over a restart."""
+    replica, send = fixture.replica_of_script("--appendonly yes")
+    send([line.split() for line in (
+        "RPUSH a 1 2 3 4 5 6", "LMOVEM a b LEFT LEFT EXACTLY 2 OBO", "MULTI", "LMOVEM a c RIGHT RIGHT COUNT 3 BULK",
+        "LMOVEM c c LEFT LEFT COUNT 3 OBO", "EXEC", "BLMOVEM a b LEFT RIGHT 0", "BLMOVEM a b LEFT RIGHT 0")])
+    assert_failures(replica, 0)
+    expected = [[], [b"2", b"1", b"3"], [b"6", b"5", b"4"]]
+    assert [replica.ask("LRANGE", key, 0, -1) for key in "abc"] == expected
+    replica.stop()
+    replica.start()
+    assert [replica.ask("LRANGE", key, 0, -1) for key in "abc"] == expected
+
+
 def verbatim_scripts(fixture: PeerFixture) -> None:
     replica, send = fixture.replica_of_script("--appendonly yes")
     sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
@@ -166,6 +180,21 @@ def field_ttls_for_each_kind(fixture: PeerFixture) -> None:
 
 
 # -- with a real server
+
+def moves_for_older_replica(fixture: PeerFixture, program: str) -> None:
+    """A replica that lacks the commands of Redis 8.10 gets their effects."""
+    master = fixture.start("master", flags="--notify-keyspace-events AocKESTIV")
+    replica = fixture.start("replica", program, master=master.port)
+    catch_up(master, replica)
+    master.ask("RPUSH", "a", *range(3000))
+    do(master, f"PEXPIREAT a {LATER}", "LMOVEM a a LEFT LEFT COUNT 3000 OBO", "LMOVEM a a RIGHT RIGHT COUNT 5 OBO",
+       "BLMOVEM a b RIGHT LEFT 0 EXACTLY 2500 BULK", "LMOVEM b c LEFT RIGHT COUNT 9999 OBO", "HSET h f 1",
+       "XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 0",
+       "XREADGROUP GROUP g one MAXCOUNT 1 STREAMS s >", "XREADGROUP GROUP g two MAXSIZE 1 STREAMS s >")
+    catch_up(master, replica)
+    assert_equal(master, replica, "LMOVEM")
+    assert "CRITICAL" not in replica.log()
+
 
 def command_list(fixture: PeerFixture, program: str) -> None:
     """Each command and option that can change data is applied, or it counts as a failure."""
@@ -296,11 +325,12 @@ def field_ttls_of_real_replica(fixture: PeerFixture, program: str) -> None:
     assert middle.info("stats")["sync_full"] == "1"
 
 
-ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, field_ttls_for_each_kind])
+ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_810, moves_of_redis_810,
+              field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
-                       field_ttls_of_real_replica])
-ONCE |= named(conditions.ONCE + streams.ONCE)
-FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + streams.FOR_EACH_PEER)
+                       field_ttls_of_real_replica, moves_for_older_replica])
+ONCE |= named(conditions.ONCE + notifications.ONCE + streams.ONCE)
+FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + notifications.FOR_EACH_PEER + streams.FOR_EACH_PEER)
 SUITE = Suite(__doc__, ONCE | FOR_EACH_PEER, options="--peers redis", seconds=10)
 
 
