@@ -62,7 +62,7 @@ def test_valkey_libraries(fixture: SearchFixture) -> None:
         FT.INFO j -> Unknown index name. {missing}
         FT.DROPINDEX j -> Unknown index name. {missing}
         FT.SEARCH j * -> j: no such index. {missing}
-        EVAL return(redis.pcall('FT.INFO','j').err) 0 -> Unknown index name""")
+        EVAL return(redis.pcall('FT.INFO','j').err) 0 -> Unknown index name: no such index""")
     requests = [line.split() for line in ("FT.SEARCH i hazel", "FT.AGGREGATE i hazel LOAD 1 @n", "FT._LIST")]
     arrays = client.call_all(requests)
     client.call("HELLO", 3)
@@ -72,6 +72,19 @@ def test_valkey_libraries(fixture: SearchFixture) -> None:
     assert client.call_all(requests) == arrays
     assert "flags" not in client.text("FT.INFO i")
     assert client.call_all([["MULTI"], *requests, ["HGETALL", "d:1"], ["EXEC"]])[-1] == [*arrays, fields]
+
+
+@unsanitized
+def test_missing_index_in_a_script(fixture: SearchFixture) -> None:
+    """a script learns of a missing index in the words of Redis Stack and of Redis 8; a direct call keeps its text"""
+    client = with_nuts(fixture)
+    says = "local info = redis.pcall('FT.INFO', KEYS[1]) return info.err and info.err:lower():find(ARGV[1]) and 1 or 0"
+    client.ok("FT.ALIASADD live i", "FT.ALIASDEL live")
+    for words in "no such index", "unknown index name":
+        assert [client.call("EVAL", says, 1, name, words) for name in ("i", "j", "live")] == [0, 1, 1]
+    script(client, """
+        EVAL_RO return(redis.call('FT.INFO','j')) 0 -> *Unknown index name: no such index*
+        FT.INFO j -> Unknown index name""")
 
 
 @unsanitized

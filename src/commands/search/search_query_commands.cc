@@ -216,7 +216,7 @@ void describe_index(SearchTask& task, Args args, Reply& reply) {
     if (!is_local && !equal_ignore_case(arg, "primary") && !equal_ignore_case(arg, "cluster"))
       return task.fail(std::string(err::kSyntax));
   }
-  QueriedIndex asked(task, args[1], {}, err::kNoIndex);
+  QueriedIndex asked(task, args[1], {}, task.client.in_script ? err::kNoIndexInScript : err::kNoIndex);
   asked.refresh();
   if (!task.ok()) return;
   const search_service::Coordinator::Report report =

@@ -11,6 +11,9 @@ namespace cobnut {
 namespace err {
 constexpr char kNoIndexToDrop[] = "Unknown Index name";
 constexpr char kNoIndex[] = "Unknown index name";
+// Redisson calls FT.INFO in a script, and knows only the words of Redis 8. Other libraries call it
+// directly, and some of these compare the whole text.
+constexpr char kNoIndexInScript[] = "Unknown index name: no such index";
 constexpr char kIndexExists[] = "Index already exists";
 }  // namespace err
 
