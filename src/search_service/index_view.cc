@@ -34,6 +34,12 @@ Timestamp timestamp_of_read(const SearchTask& task, std::span<Shard* const> shar
   return timestamp_now(std::max(monotonic_clock_ms(), clock_ms));
 }
 
+// In FT.HYBRID a tag only filters. No other command peeks at rows in the order of their scores, and
+// nothing else tells its requests apart when they come from a node of 0.5.0.
+bool is_for_fusion(const search::Selection& selection, RowAccess access) {
+  return access == RowAccess::kPeek && selection.order == search::Selection::Order::kRank;
+}
+
 // Shows the console a search that has waited long for its index.
 class LongIndexWait {
  public:
@@ -172,8 +178,9 @@ search::ResultRows IndexView::find(const search::Selection& selection, const sea
                                    RowAccess access) {
   if (!task_.ok()) return {};
   touches_ = access == RowAccess::kReturn && !task_.client.no_touch;
-  search::ResultRows rows = access == RowAccess::kRetest ? finder(slots).retest(selection, task_)
-                                                         : finder(slots).find(selection, task_);
+  search::LocalFinder local = finder(slots, !is_for_fusion(selection, access));
+  search::ResultRows rows =
+      access == RowAccess::kRetest ? local.retest(selection, task_) : local.find(selection, task_);
   end_query(selection);
   return rows;
 }
@@ -185,8 +192,9 @@ void IndexView::stream(const search::Selection& selection, const search::Slots* 
   end_query(selection);
 }
 
-search::LocalFinder IndexView::finder(const search::Slots* slots) {
-  return {index_->definition(), index_->extractor, snapshot_, *this, task_.now_ms(), slots};
+search::LocalFinder IndexView::finder(const search::Slots* slots, bool scores_tags) {
+  return search::LocalFinder({index_->definition(), index_->extractor, snapshot_, *this,
+                              task_.now_ms(), slots, scores_tags});
 }
 
 void IndexView::end_query(const search::Selection& selection) {

@@ -51,7 +51,7 @@ class IndexView final : private search::KeySource {
   void take_private_snapshot();
   void index_all_keys();
 
-  search::LocalFinder finder(const search::Slots* slots);
+  search::LocalFinder finder(const search::Slots* slots, bool scores_tags = true);
   void end_query(const search::Selection& selection);
 
   void read(std::span<const search::KeyId> ids, Purpose purpose, const Visit& visit) override;

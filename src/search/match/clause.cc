@@ -60,9 +60,7 @@ class Lookup {
   }
 
   bool has_variants(const Clause& clause, uint32_t part) const {
-    const QueryNode::Kind kind = clause.node->kind;
-    return contents_.parts[part].segment->terms.has_tag_variants() &&
-           (kind == QueryNode::Kind::kTag || kind == QueryNode::Kind::kTagPattern);
+    return contents_.parts[part].segment->terms.has_tag_variants() && clause.has_tags();
   }
 
   void find_variant(Clause& clause, uint32_t part) {
@@ -105,11 +103,14 @@ class Lookup {
   }
 
   void weigh(Clause& clause, size_t terms) {
-    if (!clause.has_words() || !scoring_.needs_idf()) return;
+    const bool needs_idf = clause.has_words() ? scoring_.needs_idf()
+                                              : clause.has_tags() && scoring_.takes_tags_as_words();
+    if (!needs_idf) return;
     clause.idfs.resize(terms);
     for (const Clause::List& list : clause.lists) {
       if (!budget_.step(2)) return;
-      clause.idfs[list.term] += count_live(contents_.parts[list.part], {list.postings, true});
+      clause.idfs[list.term] +=
+          count_live(contents_.parts[list.part], {list.postings, clause.has_words()});
     }
     for (double& count : clause.idfs) {
       count = scoring_.idf(count);

@@ -26,6 +26,9 @@ struct Clause {
   bool has_words() const {
     return node->kind == QueryNode::Kind::kTerm || node->kind == QueryNode::Kind::kTermPattern;
   }
+  bool has_tags() const {
+    return node->kind == QueryNode::Kind::kTag || node->kind == QueryNode::Kind::kTagPattern;
+  }
 
   const QueryNode* node;
   std::vector<Clause> children = {};

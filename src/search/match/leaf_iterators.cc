@@ -58,10 +58,15 @@ class PostingsIterator final : public DocIterator {
  private:
   // As in Redis, the frequency counts all fields, also those that the query does not name.
   double unweighted_score(DocId doc_id) override {
-    if (!clause_.has_words()) return context_.scoring.of_filter();
+    if (!clause_.has_words()) return score_without_words(doc_id);
     double frequency = 0;
     for_each_occurrence([&](const Field& field, uint32_t) { frequency += field.weight; });
     return context_.scoring.of_term(idf_, frequency, context_.segment.norms_of(doc_id));
+  }
+
+  double score_without_words(DocId doc_id) const {
+    if (clause_.idfs.empty()) return context_.scoring.of_filter();
+    return context_.scoring.of_term(idf_, 1, context_.segment.norms_of(doc_id));
   }
 
   bool takes(const Field& field) const {

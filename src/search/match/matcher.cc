@@ -19,7 +19,7 @@ class Matcher::Search {
         budget_(budget),
         memory_(budget),
         visibility_{*snapshot_, options_.now_ms, options_.slots},
-        scoring_(options_.scorer, options_.tanh_factor, *snapshot_),
+        scoring_(options_.scorer, options_.tanh_factor, options_.scores_tags, *snapshot_),
         root_(look_up(root, *snapshot_, scoring_, memory_, budget)) {
     if (options_.keys) {
       std::sort(options_.keys->begin(), options_.keys->end(), stepping(budget, std::less<>()));

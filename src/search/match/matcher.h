@@ -30,8 +30,9 @@ struct MatchOptions {
   const Slots* slots = nullptr;                 // only keys of these match
   std::optional<std::vector<KeyId>> keys = {};  // only these match; in any order
   Scorer scorer = Scorer::kNone;
-  double tanh_factor = 4;  // BM25STD.TANH divides by it
-  Measure measure = {};    // needed for KNN and VECTOR_RANGE
+  double tanh_factor = 4;   // BM25STD.TANH divides by it
+  bool scores_tags = true;  // false: BM25STD takes a tag for a filter
+  Measure measure = {};     // needed for KNN and VECTOR_RANGE
 };
 
 class Matcher {

@@ -11,8 +11,9 @@ constexpr double kB = 0.75, kLegacyB = 0.5;
 
 }  // namespace
 
-Scoring::Scoring(Scorer scorer, double tanh_factor, const Contents& contents)
+Scoring::Scoring(Scorer scorer, double tanh_factor, bool scores_tags, const Contents& contents)
     : scorer_(scorer),
+      scores_tags_(scores_tags),
       tanh_factor_(tanh_factor),
       documents_(contents.documents),
       average_length_(contents.length / std::max(documents_, 1.0)) {

@@ -13,10 +13,12 @@ namespace cobnut::search {
 
 class Scoring {
  public:
-  Scoring(Scorer scorer, double tanh_factor, const Contents& contents);
+  Scoring(Scorer scorer, double tanh_factor, bool scores_tags, const Contents& contents);
 
   bool is_zero() const { return scorer_ == Scorer::kNone; }
   bool needs_idf() const { return is_bm25std() || penalizes_distance(); }
+  // Whether a tag counts as a word that occurs once. Otherwise it is a filter.
+  bool takes_tags_as_words() const { return scores_tags_ && is_bm25std(); }
   bool takes_best_alternative() const { return scorer_ == Scorer::kDisMax; }
   bool penalizes_distance() const {
     return scorer_ == Scorer::kBm25 || scorer_ == Scorer::kTfIdf ||
@@ -26,7 +28,7 @@ class Scoring {
 
   double idf(double documents_with_term) const;
   double of_term(double idf, double frequency, Norms norms) const;
-  double of_filter() const;  // a leaf without words, such as a tag or a range
+  double of_filter() const;  // a leaf without words, such as a range
   double of_document(double sum, double document_score, Norms norms) const;
 
  private:
@@ -36,6 +38,7 @@ class Scoring {
   }
 
   Scorer scorer_;
+  bool scores_tags_;
   double tanh_factor_, documents_, average_length_;
 };
 

@@ -94,7 +94,8 @@ class Finding {
     MatchOptions options{.now_ms = source_.now_ms,
                          .slots = source_.slots,
                          .scorer = query_.scorer,
-                         .tanh_factor = selection_.tanh_factor};
+                         .tanh_factor = selection_.tanh_factor,
+                         .scores_tags = source_.scores_tags};
     options.measure = [this](const VectorQuery& query, std::span<Neighbour> candidates) {
       measure(query, candidates);
     };

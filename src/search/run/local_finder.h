@@ -4,7 +4,7 @@
 // If it fails or is gone, the next match takes its place. So each row matches the query with the
 // values that it shows.
 //
-// Owner: the query's thread. All that the constructor gets by reference must outlive the finder.
+// Owner: the query's thread. All that its source refers to must outlive the finder.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +20,17 @@ namespace cobnut::search {
 
 class LocalFinder final : public Finder {
  public:
-  // `slots`: only keys of these match. With nullptr all do.
-  LocalFinder(const Definition& definition, const Extractor& extractor, IndexSnapshot snapshot,
-              KeySource& keys, int64_t now_ms, const Slots* slots)
-      : source_{definition, extractor, std::move(snapshot), keys, now_ms, slots} {}
+  struct Source {
+    const Definition& definition;
+    const Extractor& extractor;
+    IndexSnapshot snapshot;
+    KeySource& keys;
+    int64_t now_ms;
+    const Slots* slots;       // Only keys of these match. With nullptr all do.
+    bool scores_tags = true;  // see MatchOptions
+  };
+
+  explicit LocalFinder(Source source) : source_(std::move(source)) {}
 
   ResultRows find(const Selection& selection, Budget& budget) override;
   // Hands the same rows over in one or more batches, whose totals add up. The first one names the
@@ -34,15 +41,6 @@ class LocalFinder final : public Finder {
   // As find(), but in any order. Unless scores or vectors need the index, it tests the keys of
   // `in_keys` by themselves, so its time does not depend on the size of the index.
   ResultRows retest(const Selection& selection, Budget& budget);
-
-  struct Source {
-    const Definition& definition;
-    const Extractor& extractor;
-    IndexSnapshot snapshot;
-    KeySource& keys;
-    int64_t now_ms;
-    const Slots* slots;
-  };
 
  private:
   const Source source_;

@@ -78,7 +78,7 @@ class TestIndex final : public KeySource {
   }
 
   ResultRows find(const Selection& selection, Budget& budget, const Slots* slots = nullptr) {
-    return LocalFinder(definition, extractor, index.snapshot(), *this, kNow, slots)
+    return LocalFinder({definition, extractor, index.snapshot(), *this, kNow, slots})
         .find(selection, budget);
   }
 

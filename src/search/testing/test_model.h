@@ -5,7 +5,9 @@
 #include <cmath>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "search/match/matcher.h"
@@ -62,6 +64,9 @@ class Model {
       count_++;
       length_ += document->length;
       for (const auto& [word, frequency] : document->frequencies) counts_[word]++;
+      std::set<FieldTag> distinct;
+      for (const auto& tag : document->tags) distinct.emplace(tag.field->number, tag.text);
+      for (const FieldTag& tag : distinct) tag_counts_[tag]++;
     }
   }
 
@@ -73,12 +78,14 @@ class Model {
 
  private:
   using Kind = QueryNode::Kind;
+  using FieldTag = std::pair<FieldNumber, std::string>;
 
   std::optional<Hit> unweighted(const QueryNode& node, const ModelDocument& document) const {
     if (node.kind == Kind::kAll) return Hit{bm25(1, 1, document)};
     if (node.kind == Kind::kAnd || node.kind == Kind::kOr) return group(node, document);
     if (node.kind == Kind::kOptional) return test(node.children[0], document).value_or(Hit{});
     if (node.kind == Kind::kTerm || node.kind == Kind::kTermPattern) return word(node, document);
+    if (node.kind == Kind::kTag || node.kind == Kind::kTagPattern) return tag(node, document);
     return passes(node, document) ? std::optional(Hit{}) : std::nullopt;
   }
 
@@ -86,11 +93,6 @@ class Model {
     if (node.kind == Kind::kNot) return !test(node.children[0], document);
     if (node.kind == Kind::kVectorRange) {
       return distance_of(definition_, *node.vector, document) <= node.vector->radius;
-    }
-    if (node.kind == Kind::kTag || node.kind == Kind::kTagPattern) {
-      return std::any_of(document.tags.begin(), document.tags.end(), [&](const auto& tag) {
-        return tag.field->number == node.field && names(node, tag.text);
-      });
     }
     for (const FieldValue value : document.values) {
       if (value.field != node.field) continue;
@@ -122,6 +124,16 @@ class Model {
       hit.positions.push_back(position);
     }
     return hit.positions.empty() ? std::nullopt : std::optional(hit);
+  }
+
+  std::optional<Hit> tag(const QueryNode& node, const ModelDocument& document) const {
+    std::optional<Hit> best;
+    for (const auto& [text, field, position] : document.tags) {
+      if (field->number != node.field || !names(node, text)) continue;
+      const double idf = std::log((count_ + 1) / (tag_counts_.at({node.field, text}) + 0.5));
+      best = Hit{std::max(best ? best->score : 0, bm25(idf, 1, document))};
+    }
+    return best;
   }
 
   double bm25(double idf, double frequency, const ModelDocument& document) const {
@@ -165,6 +177,7 @@ class Model {
   const Definition& definition_;
   double count_ = 0, length_ = 0;
   std::map<std::string, int> counts_;  // number of documents that contain each word
+  std::map<FieldTag, int> tag_counts_;
 };
 
 }  // namespace cobnut::search
