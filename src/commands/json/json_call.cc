@@ -5,6 +5,7 @@
 #include "base/errors.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "commands/client_library.h"
 #include "server_state/server.h"
 #include "types/json/document.h"
 #include "types/json/pack.h"
@@ -43,7 +44,8 @@ JsonFormat JsonCall::format(Bytes name, Bytes name_of_text) {
   return is_text ? JsonFormat::kText : expands ? JsonFormat::kExpand : JsonFormat::kExpandScalars;
 }
 
-JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key, json::FloatWidth width) {
+JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key,
+                            std::optional<json::FloatWidth> width) {
   const json::PackOptions how{(cx.spec.flags & kWrite) ? naming(key) : json::Naming(), depth_max(),
                               width};
   values_.cut(0);
@@ -69,6 +71,8 @@ json::Naming JsonCall::naming(const Key& key) const {
 }
 
 // ---- replies
+
+bool JsonCall::has_resp3_forms() const { return cx.reply.resp() > 2 && !is_glide(cx.client); }
 
 size_t JsonCall::reply_bytes_max() const {
   return static_cast<size_t>(cx.server.options.current().proto_max_bulk_len);
@@ -104,7 +108,9 @@ void JsonCall::reply_value(json::Node value, JsonFormat format) {
   if (value.is(kString)) return reply.bulk(value.text());
   if (value.is(kInteger) && value.integer() <= INT64_MAX)
     return reply.integer(static_cast<int64_t>(value.integer()));
-  if (value.is_number()) return reply.real(value.real());
+  if (value.is_number())
+    return is_resp && !has_resp3_forms() ? reply.bulk(format_double(value.real()))
+                                         : reply.real(value.real());
   if (value.is(kBoolean))
     return is_resp ? reply.simple(value.boolean() ? "true" : "false")
                    : reply.boolean(value.boolean());

@@ -62,7 +62,7 @@ class JsonCall : public json::Work {
   JsonFormat format(Bytes name, Bytes name_of_text);
   // The result is invalid after the next call.
   JsonValues values(std::span<const Bytes> texts, const Key& key,
-                    json::FloatWidth width = json::kFloat64);
+                    std::optional<json::FloatWidth> width = {});
   JsonValues value(size_t arg_index) {
     return values(args.argv().subspan(arg_index, 1), args.key());
   }
@@ -75,6 +75,8 @@ class JsonCall : public json::Work {
   }
 
   // -- replies
+  // Whether the client gets the forms that Redis has only in RESP3. valkey-json lacks them.
+  bool has_resp3_forms() const;
   size_t reply_bytes_max() const;
   void refuse_long_reply();
   bool may_reply(const json::Nodes& values);  // false: the call has failed

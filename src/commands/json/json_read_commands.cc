@@ -203,7 +203,7 @@ void cmd_json_objkeys(JsonCall& call) {
 
 void cmd_json_type(JsonCall& call) {
   JsonRead read(call);
-  if (!call.failed() && call.cx.reply.resp() > 2) call.cx.reply.array(1);
+  if (!call.failed() && call.has_resp3_forms()) call.cx.reply.array(1);
   read.reply({}, [&](Node value) { call.cx.reply.bulk(kind_name(value.kind())); });
 }
 

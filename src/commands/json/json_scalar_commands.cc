@@ -57,7 +57,7 @@ Node add_result(JsonCall& call, JsonResults& results, Event operation,
 }
 
 void reply_numbers(JsonCall& call, const json::Path& path, JsonResults& results) {
-  if (call.cx.reply.resp() > 2) return results.reply_all(JsonFormat::kExpand);
+  if (call.has_resp3_forms()) return results.reply_all(JsonFormat::kExpand);
   if (path.is_legacy && !results.last())
     return call.refuse("ERR Path does not exist or does not contains a number");
   if (path.is_legacy) return call.reply_value(results.last(), JsonFormat::kText);

@@ -87,7 +87,7 @@ json::FloatWidth width_named(JsonCall& call, Bytes name) {
 void cmd_json_set(JsonCall& call) {
   const Args& args = call.args;
   Assignment wanted{call.path(2)};
-  json::FloatWidth width = json::kFloat64;
+  std::optional<json::FloatWidth> width;
   for (size_t i = 4; i < args.size(); i++) {
     const auto is = [&](Bytes option) { return equal_ignore_case(args[i], option); };
     const auto next = [&] { return ++i < args.size() ? args[i] : (call.refuse_arity(), Bytes()); };

@@ -2,26 +2,10 @@
 
 #include <utility>
 
-#include "base/text.h"
-#include "clients/clients.h"
 #include "commands/search/search_support.h"
 #include "search/schema/arg_reader.h"
 
 namespace cobnut {
-namespace {
-
-// Only the client's own commands change the name, so reading it here needs no mutex (I6).
-bool library_begins_with(const Client& client, Bytes prefix) {
-  if (client.in_script || client.info == nullptr || client.info->library == nullptr) return false;
-  return equal_ignore_case(Bytes(client.info->library->name).substr(0, prefix.size()), prefix);
-}
-
-bool has_valkey_library(const Client& client) {
-  return is_glide(client) || library_begins_with(client, "valkey") ||
-         library_begins_with(client, "iovalkey");
-}
-
-}  // namespace
 
 void fail_without_index(search_service::SearchTask& task, Bytes name, std::string error) {
   if (task.ok() && has_valkey_library(task.client)) {
@@ -30,7 +14,5 @@ void fail_without_index(search_service::SearchTask& task, Bytes name, std::strin
   }
   task.fail(std::move(error));
 }
-
-bool is_glide(const Client& client) { return library_begins_with(client, "glide"); }
 
 }  // namespace cobnut

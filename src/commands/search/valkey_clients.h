@@ -1,18 +1,16 @@
-// Replies in the form of valkey-search, for the libraries that cannot use those of Redis. A library
-// is known by the name that it gives with CLIENT SETINFO. Scripts always get Redis's form.
+// Replies in the form of valkey-search, for the libraries that cannot use those of Redis.
 // Owner: the task.
 #pragma once
 
 #include <string>
 
+#include "commands/client_library.h"
 #include "search_service/search_task.h"
 
 namespace cobnut {
 
 // Fails the task with Redis's `error`. Valkey's libraries also get the words of valkey-search.
 void fail_without_index(search_service::SearchTask& task, Bytes name, std::string error);
-
-bool is_glide(const Client& client);
 
 // valkey-search replies with arrays in RESP3 too, and valkey-glide can convert nothing else.
 template <search_service::SearchTask::Body kBody>

@@ -57,20 +57,19 @@ class TextPacker {
   void write_array(dom::array array, uint32_t depth) {
     if (!enter(depth)) return;
     const bool narrows =
-        how_.array_width != kFloat64 &&
+        how_.array_width &&
         std::all_of(array.begin(), array.end(), [](dom::element each) { return each.is_number(); });
     const size_t begin = begin_container(out_);
     uint32_t count = 0;
     for (const dom::element element : array) {
-      narrows&& element.type() == dom::element_type::DOUBLE ? write_narrowed(element)
-                                                            : write(element, depth);
+      narrows ? write_narrowed(element) : write(element, depth);
       count++;
     }
     end_container(out_, begin, Kind::kArray, count);
   }
 
   void write_narrowed(dom::element number) {
-    const double value = narrowed(number.get_double().value_unsafe(), how_.array_width);
+    const double value = narrowed(number.get_double().value_unsafe(), *how_.array_width);
     is_out_of_range |= !std::isfinite(value);
     write_double(out_, is_out_of_range ? 0 : value);
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/result.h"
 #include "types/json/buffer.h"
@@ -12,7 +13,8 @@ namespace cobnut::json {
 struct PackOptions {
   Naming naming;
   uint32_t depth_max = kDepthMax;
-  FloatWidth array_width = kFloat64;  // doubles in all-numeric arrays are rounded to this format
+  // The elements of all-numeric arrays, integers too, become floats of this format.
+  std::optional<FloatWidth> array_width = {};
 };
 
 // Parses one value, appends it to `out`, and returns its nesting depth. An error names the position

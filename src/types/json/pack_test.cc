@@ -96,11 +96,20 @@ TEST_CASE("json: a double keeps its bits, and prints the fewest digits") {
 
 TEST_CASE("json: arrays of numbers may be rounded") {
   const Bytes text = R"([[0.3,3.14159265358979,1e-30,7],[3.14159,"x"],3.14159])";
-  const std::string rest = R"(,7],[3.14159,"x"],3.14159])";
+  const std::string rest = R"(,7.0],[3.14159,"x"],3.14159])";
   CHECK_EQ(reprinted(text, {.array_width = kFloat32}), "[[0.3,3.1415927,1e-30" + rest);
   CHECK_EQ(reprinted(text, {.array_width = kFloat16}), "[[0.3,3.14,0.0" + rest);
   CHECK_EQ(reprinted("[65520.0]", {.array_width = kFloat16}),
            "value out of range for the FPHA type");
+}
+
+TEST_CASE("json: rounding does not depend on how a number is spelled") {
+  for (const FloatWidth width : {kFloat16, kBrainFloat, kFloat32, kFloat64})
+    CHECK_EQ(reprinted(R"([[1,-2,3],[1,"x"],1])", {.array_width = width}),
+             R"([[1.0,-2.0,3.0],[1,"x"],1])");
+  CHECK_EQ(reprinted("[2049,0.5]", {.array_width = kFloat16}), "[2048.0,0.5]");
+  for (const Bytes text : {"[70000,0.5]", "[18446744073709551615]"})
+    CHECK_EQ(reprinted(text, {.array_width = kFloat16}), "value out of range for the FPHA type");
 }
 
 TEST_CASE("json: the size of a large text is estimated within a tenth") {

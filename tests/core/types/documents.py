@@ -6,7 +6,7 @@ from tests.harness import Client, until
 from tests.harness.fixtures.modules import ModuleFixture, ScriptedMaster
 from tests.harness.marks import unsanitized
 from tests.harness.modules import text_of
-from tests.harness.requests import run
+from tests.harness.requests import lines, run, script
 
 TOO_SLOW = "ERR the path takes more than*"
 
@@ -48,6 +48,35 @@ def test_floats_of_redis(fixture: ModuleFixture) -> None:
                  ("RESTORE", 2, 0, typed_array(b"\xda\0\1\0\0", b"\x80\x47\x80\x49")),
                  ("JSON.SET", 3, "$", "[8193.0,0.3,-300.25]", "FPHA", "FP16")])
     assert_outcomes(master, [halves, singles, [65536.0, 1048576.0], [8192.0, 0.3, -300.3]])
+
+
+@unsanitized
+def test_whole_numbers_as_floats(fixture: ModuleFixture) -> None:
+    """FPHA also rounds the numbers that are written as integers"""
+    script(fixture.node()[1], """
+        JSON.SET k $ [1,2,3] FPHA FP64 -> OK
+        JSON.GET k -> [1.0,2.0,3.0]
+        JSON.SET k $ {"v":[2049,0.5],"n":2049} FPHA FP16 -> OK
+        JSON.SET k $.v [70000,0.5] FPHA FP16 -> ERR value out of range*
+        JSON.GET k -> {"v":[2048.0,0.5],"n":2049}""")
+
+
+@unsanitized
+def test_forms_for_glide(fixture: ModuleFixture) -> None:
+    """valkey-glide gets the same replies in both protocols, as from valkey-json; its scripts get those of Redis"""
+    def replies() -> list[str]:
+        store(client, {"n": 1, "s": "x", "f": 1.5})
+        return list(map(repr, client.call_all(lines(
+            "JSON.TYPE missing; JSON.TYPE k .n; JSON.TYPE k $.*; JSON.NUMINCRBY k $.n 2; JSON.NUMINCRBY k .s 1;"
+            "JSON.NUMMULTBY k .f 3; JSON.NUMMULTBY k $.* 2; JSON.RESP k"))))
+
+    _, client = fixture.node()
+    in_resp2 = replies()
+    client.call("HELLO", 3)
+    assert all(map(str.__ne__, replies(), in_resp2))
+    client.ok("CLIENT SETINFO LIB-NAME GlidePy")
+    assert replies() == in_resp2
+    client.expect("EVAL redis.setresp(3)return(redis.call('JSON.TYPE','k','.n')) 0", "[integer]")
 
 
 def test_paths_of_redis(fixture: ModuleFixture) -> None:
