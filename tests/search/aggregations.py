@@ -70,6 +70,33 @@ def test_aggregations_beside_previous_release(fixture: SearchFixture) -> None:
     check_like_one_server(fixture, nodes)
 
 
+@unsanitized
+def test_sum_without_numbers(fixture: SearchFixture) -> None:
+    """a group without numbers has no sum, and a master without numbers does not spoil that of the others"""
+    nodes = with_index(fixture, 2)
+    amounts = {"absent": ["other", 1], "words": ["x", "many"], "zero": ["x", 0], "sparse": ["other", 1]}
+    write(nodes[0], [("HSET", f"d:{tag}{n}", "tag", tag, *fields) for tag, fields in amounts.items() for n in range(8)])
+    write(nodes[0], [("HSET", "d:sparse0", "x", 5)])
+    for node in nodes:
+        node.client().expect("FT.AGGREGATE i -@tag:{all} LOAD 1 @x GROUPBY 1 @tag REDUCE SUM 1 @x AS sum",
+                             "[4 [tag absent sum nan] [tag sparse sum 5] [tag words sum nan] [tag zero sum 0]]")
+
+
+@unsanitized
+def test_hybrid_sort_fields(fixture: SearchFixture) -> None:
+    """a row of FT.HYBRID does not get the fields that only SORTBY names"""
+    start = "FT.HYBRID h SEARCH nut VSIM @v a"
+    script(fixture.node()[1], f"""
+        FT.CREATE h SCHEMA t TEXT p NUMERIC s TAG SORTABLE v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2 -> OK
+        HSET one t nut p 1 s a v a -> 4
+        HSET two t nut p 2 s B v b -> 4
+        {start} COMBINE RRF 2 CONSTANT 0 SORTBY 2 @p DESC -> *[[__key two __score 1] [__key one __score 2]]*
+        {start} LOAD 1 @__key SORTBY 2 @s DESC -> *[[__key two] [__key one]]*
+        {start} LOAD 1 @p SORTBY 2 @p DESC -> *[[p 2] [p 1]]*
+        {start} LOAD 1 @__key SORTBY 2 @p DESC APPLY @p*2 AS p -> *[[__key two p 4] [__key one p 2]]*
+        FT.AGGREGATE h nut SORTBY 2 @p DESC -> [2 [p 2] [p 1]]""")
+
+
 def test_aggregation_during_migrate(fixture: SearchFixture) -> None:
     """a key that is on two masters counts once"""
     source, target = with_index(fixture, 2)

@@ -48,7 +48,8 @@ class Binder {
 
  private:
   using Source = PipelineInput::Source;
-  enum class Reader : uint8_t { kExpression, kStep };
+  enum class Reader : uint8_t { kExpression, kStep, kSort };
+  enum class Seen : uint8_t { kInRows, kBySteps };
 
   void bind(Property& property) { property.column = column_of(property.name, Reader::kStep); }
   void bind(Formula& formula) {
@@ -60,11 +61,12 @@ class Binder {
     on_demand_.erase(apply.result.name);
     if (!columns_.contains(apply.result.name)) add(apply.result.name, Source::kValue);
     bind(apply.result);
+    if (error_.empty() && !is_grouped_) pipeline_.inputs[apply.result.column].is_hidden = false;
   }
   void bind(FilterStep& filter) { bind(filter.formula); }
   void bind(LimitStep&) {}
   void bind(SortStep& sort) {
-    for (Property& key : sort.keys) bind(key);
+    for (Property& key : sort.keys) key.column = column_of(key.name, Reader::kSort);
   }
   void bind(GroupByStep& step) {
     for (Property& key : step.keys) bind(key);
@@ -82,7 +84,7 @@ class Binder {
   size_t column_of(std::string name, Reader reader) {
     if (const auto found = on_demand_.find(name); found != on_demand_.end()) {
       name = found->second.name;
-      if (!columns_.contains(name)) load(found->second, Source::kHidden);
+      if (!columns_.contains(name)) load(found->second, Source::kValue, Seen::kBySteps);
     }
     if (error_.empty() && !columns_.contains(name)) add_unlisted(name, reader);
     read_.insert(name);
@@ -101,34 +103,36 @@ class Binder {
       return add(name, Source::kYielded);
     const bool is_lowered =
         is_hash && field->sortable && !field->unnormalized && !field->case_sensitive;
-    load({name, name}, is_lowered ? Source::kLowered : Source::kValue);
+    const bool is_shown = reader != Reader::kSort || pipeline_.shows_sort_fields;
+    load({name, name}, is_lowered ? Source::kLowered : Source::kValue,
+         is_shown ? Seen::kInRows : Seen::kBySteps);
   }
 
   void add_matched_terms() {
     pipeline_.terms = selection_;
     const std::string name(Expression::kMatchedTerms);
-    add(name, Source::kHidden);
+    add(name, Source::kValue, Seen::kBySteps);
     for (const Field& field : definition_.fields) {
       if (field.type != FieldType::kText) continue;
-      load({field.name, name + field.name}, Source::kHidden);
+      load({field.name, name + field.name}, Source::kValue, Seen::kBySteps);
       read_.insert(name + field.name);
     }
   }
 
   bool is_score(Bytes name) const { return name == kScoreProperty && selection_.with_scores; }
 
-  void load(const LoadItem& item, Source source) {
+  void load(const LoadItem& item, Source source, Seen seen = Seen::kInRows) {
     if (item.source == kKeyProperty) return add(item.name, Source::kKey);
     if (is_score(item.source)) return add(item.name, Source::kScore);
     selection_.loads.push_back(item);
-    add(item.name, source);
+    add(item.name, source, seen);
   }
 
-  void add(const std::string& name, Source source) {
+  void add(const std::string& name, Source source, Seen seen = Seen::kInRows) {
     if (columns_.size() >= kPropertiesMax) return fail("ERR a row has more than 2048 properties");
     if (!columns_.emplace(name, columns_.size()).second)
       return fail("Property " + quoted_name(name) + " specified more than once");
-    if (!is_grouped_) pipeline_.inputs.push_back({name, source});
+    if (!is_grouped_) pipeline_.inputs.push_back({name, source, seen == Seen::kBySteps});
   }
 
   void fail(Bytes error) {

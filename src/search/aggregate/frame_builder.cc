@@ -23,11 +23,11 @@ FrameBuilder::FrameBuilder(const Pipeline& pipeline, std::vector<std::string> yi
   using enum FrameColumn::Role;
   if (yielded_.size() > kPropertiesMax) budget.fail("ERR the query yields too many names");
   if (!budget.ok()) return;
-  for (const auto& [name, source] : pipeline.inputs) {
+  for (const auto& [name, source, is_hidden] : pipeline.inputs) {
     if (source == PipelineInput::Source::kYielded && std::ranges::count(yielded_, name) == 0)
       budget.fail(unknown_property(name));
     column_numbers_.emplace(name, columns_.size());
-    columns_.push_back({name, source == PipelineInput::Source::kHidden ? kHidden : kShown});
+    columns_.push_back({name, is_hidden ? kHidden : kShown});
   }
   for (const std::string& name : yielded_) {
     if (column_numbers_.emplace(name, columns_.size()).second) columns_.push_back({name});

@@ -158,6 +158,7 @@ class HybridParser {
   // Without LOAD, a row has its key and its score.
   void complete_pipeline() {
     Pipeline& pipeline = plan_.pipeline;
+    pipeline.shows_sort_fields = false;
     const bool has_load = pipeline.load_all || !pipeline.loads.empty();
     if (options_.cursor && (has_load || !pipeline.steps.empty()))
       return args_.fail(not_supported("WITHCURSOR with LOAD or steps in FT.HYBRID"));

@@ -21,18 +21,19 @@ struct PipelineInput {
     kValue,    // the row's value of this name, if it has one
     kLowered,  // the same in lower case, as a SORTABLE field has it
     kYielded,  // the same, but the query must yield this name
-    kHidden,   // the same, but only steps see it
   };
 
   std::string name;
   Source source;
+  bool is_hidden = false;  // only steps see it
 };
 
 struct Pipeline {
   std::vector<LoadItem> loads;
   bool load_all = false;
   std::vector<PipelineStep> steps;
-  bool names_only = false;  // The table gets only the names of its keys. REQUIRES: no GROUPBY
+  bool shows_sort_fields = true;  // Rows also have the fields that only SORTBY names.
+  bool names_only = false;        // The table gets only the names of its keys. REQUIRES: no GROUPBY
 
   // -- set by bind_pipeline()
   std::vector<PipelineInput> inputs;

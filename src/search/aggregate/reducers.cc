@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
+#include <optional>
 
 #include "base/random.h"
 #include "base/text.h"
@@ -74,9 +75,9 @@ struct RowCount final : PerGroup<double> {
 };
 
 struct RunningSum {
-  double sum = 0;
-  void add(double number) { sum += number; }
-  double result() const { return sum; }
+  std::optional<double> sum;
+  void add(double number) { sum = sum.value_or(0) + number; }
+  double result() const { return sum.value_or(NAN); }
 };
 
 struct RunningMin {
@@ -119,6 +120,14 @@ struct OverNumbers : PerGroup<Running> {
     this->for_each_number(row.value, [&](double number) { running.add(number); });
   }
   Value result(size_t group, ValuePool&) override { return Value(this->of(group).result()); }
+};
+
+// Without numbers there is no state, since a NaN would spoil the sums of the other nodes.
+struct Sum final : OverNumbers<RunningSum> {
+  using OverNumbers::OverNumbers;
+  Item state(size_t group, ValuePool&) override {
+    return {of(group).sum ? Value(*of(group).sum) : Value::null()};
+  }
 };
 
 struct Average final : OverNumbers<RunningAverage> {
@@ -312,7 +321,7 @@ constexpr Reducer kReducers[] = {
     {"count", Takes::kNone, accumulate<RowCount>},
     {"count_distinct", Takes::kProperty, accumulate<DistinctCount>},
     {"count_distinctish", Takes::kProperty, accumulate<DistinctCount>},
-    {"sum", Takes::kProperty, accumulate<OverNumbers<RunningSum>>},
+    {"sum", Takes::kProperty, accumulate<Sum>},
     {"min", Takes::kProperty, accumulate<OverNumbers<RunningMin>>},
     {"max", Takes::kProperty, accumulate<OverNumbers<RunningMax>>},
     {"avg", Takes::kProperty, accumulate<Average>},
