@@ -20,8 +20,8 @@ constexpr int kModuleVersion = 80800;  // they answer as those of Redis 8.8.0
 
 // Clients would take "unknown command" for a missing module.
 inline constexpr Bytes kUnsupportedModuleCommands[] = {
-    "FT.ADD",        "FT.DEL",    "FT.DICTADD", "FT.DICTDEL", "FT.DICTDUMP",   "FT.EXPLAIN",
-    "FT.EXPLAINCLI", "FT.GET",    "FT.MGET",    "FT.PROFILE", "FT.SPELLCHECK", "FT.SUGADD",
-    "FT.SUGDEL",     "FT.SUGGET", "FT.SUGLEN",  "FT.SYNADD",  "FT.SYNDUMP",    "FT.SYNUPDATE"};
+    "FT.ADD",    "FT.DEL",    "FT.DICTADD",    "FT.DICTDEL", "FT.DICTDUMP",
+    "FT.GET",    "FT.MGET",   "FT.SPELLCHECK", "FT.SUGADD",  "FT.SUGDEL",
+    "FT.SUGGET", "FT.SUGLEN", "FT.SYNADD",     "FT.SYNDUMP", "FT.SYNUPDATE"};
 
 }  // namespace cobnut

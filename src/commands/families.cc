@@ -53,6 +53,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kBloomReadCommands, Type::kBloom},
     {&kSearchIndexCommands},
     {&kSearchQueryCommands},
+    {&kSearchExplainCommands},
     {&kSearchConfigCommands},
     {&kSearchClusterCommands},
     {&kKeyCommands},

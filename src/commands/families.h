@@ -89,6 +89,7 @@ extern const std::span<const CommandSpec> kBloomReadCommands;
 // commands/search
 extern const std::span<const CommandSpec> kSearchIndexCommands;
 extern const std::span<const CommandSpec> kSearchQueryCommands;
+extern const std::span<const CommandSpec> kSearchExplainCommands;
 extern const std::span<const CommandSpec> kSearchConfigCommands;
 extern const std::span<const CommandSpec> kSearchClusterCommands;
 // commands

@@ -12,7 +12,7 @@ search::ResultTable run_aggregation(SearchTask& task, Coordinator& coordinator,
                                     const IndexPointer& index,
                                     const search::AggregateRequest& request) {
   search::aggregation::PipelineRun run(request.plan->pipeline, index->definition(), task,
-                                       request.recipe.table_bytes_max);
+                                       request.recipe.table_bytes_max, task.profiler);
   coordinator.feed(index, request, run);
   return run.finish();
 }

@@ -8,6 +8,7 @@
 #include "base/errors.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
+#include "search/explain/profiler.h"
 #include "search/match/listings.h"
 #include "search_service/covered_stores.h"
 
@@ -83,6 +84,7 @@ void catch_up(SearchTask& task, LiveIndex& index) {
 
 // A follower drops keys before it opens its gate. So the gates come before the queue.
 IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_(std::move(index)) {
+  const search::StageTimer timer(task.profiler, search::stages::kWaiting);
   for (const StorePointer& store : covered_stores(task.server, index_->definition()))
     pass_gate(*store);
   if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
@@ -194,10 +196,11 @@ void IndexView::stream(const search::Selection& selection, const search::Slots* 
 
 search::LocalFinder IndexView::finder(const search::Slots* slots, bool scores_tags) {
   return search::LocalFinder({index_->definition(), index_->extractor, snapshot_, *this,
-                              task_.now_ms(), slots, scores_tags});
+                              task_.now_ms(), slots, scores_tags, task_.profiler});
 }
 
 void IndexView::end_query(const search::Selection& selection) {
+  const search::StageTimer timer(task_.profiler, search::stages::kWaiting);
   await_tickets();
   if (task_.admit()) index_->count_use(selection.options.dialect);
 }

@@ -13,6 +13,10 @@
 #include "search/budget.h"
 #include "search_service/indexes.h"
 
+namespace cobnut::search {
+class Profiler;
+}
+
 namespace cobnut::search_service {
 
 class SearchTask final : public Task, public search::Budget {
@@ -21,6 +25,7 @@ class SearchTask final : public Task, public search::Budget {
   SearchTask(Context& cx, Args args, Body body);
 
   Indexes& indexes = Indexes::of(server);
+  search::Profiler* profiler = nullptr;  // only for FT.PROFILE
 
   using Budget::ok;
   void fail(std::string error) override { Budget::fail(std::move(error)); }

@@ -101,7 +101,8 @@ def test_permissions(fixture: SearchFixture) -> None:
     assert found(reader) == keys
     for line in ("FT.SEARCH i *", "FT.SEARCH other *", "FT.AGGREGATE i *", "FT.TAGVALS i tag", "FT.INFO i",
                  "FT.DROPINDEX i", "FT.ALTER i SCHEMA ADD n NUMERIC", "FT.ALIASADD mine i", "FT.ALIASDEL other",
-                 "FT.CREATE all SCHEMA n NUMERIC"):
+                 "FT.CREATE all SCHEMA n NUMERIC", "FT.EXPLAIN i *", "FT.EXPLAINCLI other *",
+                 "FT.PROFILE i SEARCH QUERY *", "FT.PROFILE other AGGREGATE QUERY *"):
         half.expect(line, NO_PERMISSION)
         node.client("none").expect(line, "NOPERM*")
     half.expect("EVAL return(redis.call('FT.SEARCH','i','*')) 0", f"*{NO_PERMISSION}*")

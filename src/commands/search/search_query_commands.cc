@@ -5,9 +5,11 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
+#include "commands/search/search_queries.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
 #include "search/aggregate/hybrid.h"
+#include "search/explain/profiler.h"
 #include "search/run/options.h"
 #include "search/run/prepared_query.h"
 #include "search/run/search.h"
@@ -55,6 +57,7 @@ class QueriedIndex final : public search::Finder {
                                                        const search::Definition&,
                                                        const search::QueryOptions&)) {
     if (!task_.ok()) return std::nullopt;
+    const search::StageTimer timer(task_.profiler, search::stages::kParsing);
     const Options& options = task_.server.options.current();
     search::QueryOptions defaults{
         .dialect = static_cast<int>(options.search_default_dialect),
@@ -153,6 +156,8 @@ void delete_cursor(SearchTask& task, Args args, Reply& reply) {
   reply.ok();
 }
 
+}  // namespace
+
 // ---- queries
 
 void search_index(SearchTask& task, Args args, Reply& reply) {
@@ -175,6 +180,15 @@ void aggregate_index(SearchTask& task, Args args, Reply& reply) {
   if (!request->cursor) return search::write_table(reply, table, task);
   write_page(task, asked, open_cursor(task, asked, result, *request->cursor), 0, reply);
 }
+
+std::optional<ParsedSearch> read_search(SearchTask& task, Args args) {
+  QueriedIndex asked(task, args[1], args.argv().subspan(2));
+  std::optional<search::SearchRequest> request = asked.parse(search::parse_search);
+  if (!request) return std::nullopt;
+  return ParsedSearch{asked.index, std::move(*request)};
+}
+
+namespace {
 
 void search_hybrid(SearchTask& task, Args args, Reply& reply) {
   QueriedIndex asked(task, args[1], args.argv().subspan(2));
@@ -216,7 +230,8 @@ void describe_index(SearchTask& task, Args args, Reply& reply) {
     if (!is_local && !equal_ignore_case(arg, "primary") && !equal_ignore_case(arg, "cluster"))
       return task.fail(std::string(err::kSyntax));
   }
-  QueriedIndex asked(task, args[1], {}, task.client.in_script ? err::kNoIndexInScript : err::kNoIndex);
+  QueriedIndex asked(task, args[1], {},
+                     task.client.in_script ? err::kNoIndexInScript : err::kNoIndex);
   asked.refresh();
   if (!task.ok()) return;
   const search_service::Coordinator::Report report =

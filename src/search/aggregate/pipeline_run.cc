@@ -93,8 +93,8 @@ void move_to_front(std::span<const std::string> names, Frame& frame) {
 }  // namespace
 
 PipelineRun::PipelineRun(const Pipeline& pipeline, const Definition& definition, Budget& budget,
-                         size_t table_bytes_max)
-    : pipeline_(pipeline), definition_(definition), budget_(budget) {
+                         size_t table_bytes_max, Profiler* profiler)
+    : pipeline_(pipeline), definition_(definition), budget_(budget), profiler_(profiler) {
   const auto later = std::ranges::find_if_not(pipeline.steps, is_row_by_row);
   leading_steps_ = {pipeline.steps.begin(), later};
   later_steps_ = {later, pipeline.steps.end()};
@@ -132,15 +132,50 @@ void PipelineRun::add(ResultRows rows) {
 }
 
 void PipelineRun::add_batch(std::span<const ResultRow> rows, uint64_t total) {
-  Frame batch = builder_->build(rows);
+  Frame batch = frame_of(rows);
   batch.total = total;
-  if (terms_ && budget_.ok()) find_matched_terms(*terms_, definition_, batch, budget_);
-  for (const PipelineStep& step : leading_steps_) run_step(step, batch, budget_);
+  run_steps(leading_steps_, batch);
+  const StageTimer timer(profiler_, stage_at(leading_steps_.size()));
   if (budget_.ok()) sink_->add(batch);
   batch.clear(budget_);
 }
 
+Frame PipelineRun::frame_of(std::span<const ResultRow> rows) {
+  const StageTimer timer(profiler_, stages::kColumns);
+  timer.count(rows.size());
+  Frame frame = builder_->build(rows);
+  if (terms_ && budget_.ok()) find_matched_terms(*terms_, definition_, frame, budget_);
+  return frame;
+}
+
+void PipelineRun::run_steps(std::span<const PipelineStep> steps, Frame& frame) {
+  for (const PipelineStep& step : steps) {
+    const StageTimer timer(profiler_, stage_at(&step - pipeline_.steps.data()));
+    run_step(step, frame, budget_);
+    timer.count(frame.size);
+  }
+}
+
+// A sink leaves the rest of a SORTBY or LIMIT to that step, which then counts the rows.
+Frame PipelineRun::drain_sink(bool is_part) {
+  const size_t step = leading_steps_.size();
+  const StageTimer timer(profiler_, stage_at(step));
+  Frame frame = is_part ? sink_->partial() : sink_->finish();
+  const bool leaves_rest =
+      !later_steps_.empty() && step + later_steps_.size() == pipeline_.steps.size();
+  if (is_part || !leaves_rest) timer.count(frame.size);
+  return frame;
+}
+
+Stage PipelineRun::stage_at(size_t step) const {
+  static constexpr Bytes kTypes[] = {"Projector", "Filter", "Sorter", "Pager/Limiter", "Grouper"};
+  static_assert(std::size(kTypes) == std::variant_size_v<PipelineStep>);
+  const bool is_end = step == pipeline_.steps.size();
+  return {stages::kFirstStep + step, is_end ? "Collector" : kTypes[pipeline_.steps[step].index()]};
+}
+
 void PipelineRun::merge(PartialResult part) {
+  const StageTimer timer(profiler_, stage_at(leading_steps_.size()));
   if (part.batches.empty()) part.batches.emplace_back();  // for the total
   for (size_t i = 0; i < part.batches.size() && budget_.ok(); ++i) {
     const std::string bytes = std::move(part.batches[i]);
@@ -154,8 +189,8 @@ void PipelineRun::merge(PartialResult part) {
 
 ResultTable PipelineRun::finish(std::optional<uint64_t> total) {
   if (!budget_.ok()) return {};
-  Frame frame = sink_->finish();
-  for (const PipelineStep& step : later_steps_) run_step(step, frame, budget_);
+  Frame frame = drain_sink(false);
+  run_steps(later_steps_, frame);
   if (frame.size > kRowsMax && !pipeline_.names_only) budget_.fail(kTooManyRows);
   if (!budget_.ok()) return {};
   frame.total = total.value_or(frame.total);
@@ -174,7 +209,7 @@ ResultTable PipelineRun::finish(std::optional<uint64_t> total) {
 
 PartialResult PipelineRun::finish_part() {
   if (!budget_.ok()) return {};
-  PartialResult part = write_part(sink_->partial(), budget_);
+  PartialResult part = write_part(drain_sink(true), budget_);
   sink_.reset();
   for (const std::string& batch : part.batches) budget_.take(batch.size());
   return part;

@@ -1,9 +1,11 @@
 #include "search/match/clause.h"
 
+#include <algorithm>
 #include <string>
 #include <unordered_map>
 
 #include "base/hash.h"
+#include "search/explain/profiler.h"
 #include "search/text/stemmer.h"
 
 namespace cobnut::search {
@@ -16,17 +18,24 @@ constexpr uint32_t kCountedPostingsMax = 256;
 
 class Lookup {
  public:
-  Lookup(const Contents& contents, const Scoring& scoring, Reservation& memory, Budget& budget)
-      : contents_(contents), scoring_(scoring), memory_(memory), budget_(budget) {}
+  Lookup(const Contents& contents, const Scoring& scoring, IteratorProfile* profiles,
+         Reservation& memory, Budget& budget)
+      : contents_(contents),
+        scoring_(scoring),
+        next_profile_(profiles),
+        memory_(memory),
+        budget_(budget) {}
 
   void fill(Clause& clause) {
     const QueryNode& node = *clause.node;
     if (!budget_.step() || !memory_.take(sizeof(Clause) + kCursorBytes)) return;
+    if (next_profile_ != nullptr) clause.profile = next_profile_++;
     clause.children.reserve(node.children.size());
     for (const QueryNode& child : node.children) {
       clause.children.push_back({&child});
       fill(clause.children.back());
     }
+    const Stopwatch watch(clause.profile ? &clause.profile->lookup_us : nullptr);
     switch (node.kind) {
       case QueryNode::Kind::kTerm:
         return find_term(clause, TermSpace::words(), node.term);
@@ -78,6 +87,17 @@ class Lookup {
         expand_in(clause, part, TermSpace::tag_variants(clause.node->field), numbers);
     }
     weigh(clause, numbers.size());
+    if (clause.profile != nullptr) note_terms(numbers, *clause.profile);
+  }
+
+  void note_terms(const TermNumbers& numbers, IteratorProfile& profile) {
+    profile.term_count = numbers.size();
+    profile.terms.resize(std::min(numbers.size(), IteratorProfile::kTermsShownMax));
+    for (const auto& [text, number] : numbers) {
+      if (budget_.step() && number < profile.terms.size() &&
+          budget_.take(sizeof(text) + text.size()))
+        profile.terms[number] = text;
+    }
   }
 
   void expand_in(Clause& clause, uint32_t part, TermSpace space, TermNumbers& numbers) {
@@ -131,6 +151,7 @@ class Lookup {
 
   const Contents& contents_;
   const Scoring& scoring_;
+  IteratorProfile* next_profile_;
   Reservation& memory_;
   Budget& budget_;
 };
@@ -138,9 +159,9 @@ class Lookup {
 }  // namespace
 
 Clause look_up(const QueryNode& root, const Contents& contents, const Scoring& scoring,
-               Reservation& memory, Budget& budget) {
+               IteratorProfile* profiles, Reservation& memory, Budget& budget) {
   Clause clause{&root};
-  Lookup(contents, scoring, memory, budget).fill(clause);
+  Lookup(contents, scoring, profiles, memory, budget).fill(clause);
   return clause;
 }
 

@@ -14,6 +14,8 @@
 
 namespace cobnut::search {
 
+struct IteratorProfile;
+
 struct Clause {
   static constexpr size_t kTermsMax = 100'000;  // most terms that one pattern may match
 
@@ -36,9 +38,11 @@ struct Clause {
   std::vector<double> idfs = {};  // empty: the score needs none
   // The documents of a VECTOR_RANGE, by serial. Until they are known, every document matches.
   std::optional<std::vector<Neighbour>> neighbours = {};
+  IteratorProfile* profile = nullptr;
 };
 
+// `profiles` is null, or has an entry for each node of the tree, in preorder.
 Clause look_up(const QueryNode& root, const Contents& contents, const Scoring& scoring,
-               Reservation& memory, Budget& budget);
+               IteratorProfile* profiles, Reservation& memory, Budget& budget);
 
 }  // namespace cobnut::search

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "search/match/leaf_iterators.h"
+#include "search/match/profiled_iterator.h"
 #include "search/segment/doc_id_set.h"
 #include "search/text/tokenizer.h"
 
@@ -363,6 +364,7 @@ DocIteratorPtr iterate(const Clause& clause, const IteratorContext& context) {
   DocIteratorPtr iterator = iterate_unweighted(clause, context);
   if (iterator == nullptr || iterator->size_hint == 0) return nullptr;
   iterator->weight *= clause.node->weight;
+  if (clause.profile != nullptr) return profiled(std::move(iterator), *clause.profile);
   return iterator;
 }
 

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "search/explain/profiler.h"
 #include "search/match/doc_iterator.h"
 #include "search/match/neighbours.h"
 #include "search/segment/builder.h"
@@ -20,7 +21,7 @@ class Matcher::Search {
         memory_(budget),
         visibility_{*snapshot_, options_.now_ms, options_.slots},
         scoring_(options_.scorer, options_.tanh_factor, options_.scores_tags, *snapshot_),
-        root_(look_up(root, *snapshot_, scoring_, memory_, budget)) {
+        root_(look_up(root, *snapshot_, scoring_, options_.profiles, memory_, budget)) {
     if (options_.keys) {
       std::sort(options_.keys->begin(), options_.keys->end(), stepping(budget, std::less<>()));
     }
@@ -28,11 +29,12 @@ class Matcher::Search {
     std::vector<Clause*> required;
     resolve_ranges(root_, &required);
     for (Clause* range : required) resolve_range(*range, range != &root_);
+    if (options_.profiles != nullptr) estimate_leaves(root_);
     if (scoring_.divides_by_best()) find_best_score();
   }
 
   void for_each(const Visit& visit) {
-    for_each_iterator([&](DocIterator& iterator, const IteratorContext& context) {
+    for_each_iterator(root_, [&](DocIterator& iterator, const IteratorContext& context) {
       for_each_doc_id(iterator, context, [&](DocId doc_id) {
         if (!visibility_.admits(context.segment.records[doc_id])) return;
         visit({&context.segment, doc_id, score(iterator, context.segment, doc_id)});
@@ -84,10 +86,10 @@ class Matcher::Search {
   }
 
   template <typename Use>
-  void for_each_iterator(Use use) {
+  void for_each_iterator(const Clause& clause, Use use) {
     for (uint32_t part = 0; part < snapshot_->parts.size(); part++) {
       const IteratorContext context{part, *snapshot_->parts[part].segment, scoring_, budget_};
-      if (const DocIteratorPtr iterator = iterate(root_, context)) use(*iterator, context);
+      if (const DocIteratorPtr iterator = iterate(clause, context)) use(*iterator, context);
     }
   }
 
@@ -112,6 +114,16 @@ class Matcher::Search {
     return std::isnan(total) ? 0 : total;  // infinite weights must not break the order of rows
   }
 
+  // An intersection may never come to a leaf, so each is asked by itself.
+  void estimate_leaves(const Clause& clause) {
+    if (!budget_.ok()) return;
+    for (const Clause& child : clause.children) estimate_leaves(child);
+    if (!clause.children.empty()) return;
+    uint64_t& sum = clause.profile->estimate.emplace(0);
+    for_each_iterator(
+        clause, [&](DocIterator& iterator, const IteratorContext&) { sum += iterator.size_hint; });
+  }
+
   void find_best_score() {
     double best = 0;
     for_each([&](const Match& match) { best = std::max(best, match.score); });
@@ -121,7 +133,7 @@ class Matcher::Search {
   void add_scores(std::vector<Neighbour>& neighbours) {
     std::sort(neighbours.begin(), neighbours.end(), stepping(budget_, is_older));
     auto next = neighbours.begin();
-    for_each_iterator([&](DocIterator& iterator, const IteratorContext& context) {
+    for_each_iterator(root_, [&](DocIterator& iterator, const IteratorContext& context) {
       for (; next != neighbours.end() && next->match.segment == &context.segment; ++next) {
         Match& match = next->match;
         if (!budget_.step(2) || !iterator.contains(match.doc_id)) return;
@@ -143,6 +155,7 @@ class Matcher::Search {
 
   void resolve_range(Clause& range, bool is_filtered) {
     if (!budget_.ok()) return;
+    const Stopwatch watch(range.profile ? &range.profile->lookup_us : nullptr);
     Reservation memory(budget_);
     std::vector<Neighbour> found =
         search_for(*range.node->vector, is_filtered, memory).within_radius();
@@ -160,7 +173,7 @@ class Matcher::Search {
   Prefilter prefilter(Reservation& memory) {
     Prefilter passed;
     passed.parts.resize(snapshot_->parts.size());
-    for_each_iterator([&](DocIterator& iterator, const IteratorContext& context) {
+    for_each_iterator(root_, [&](DocIterator& iterator, const IteratorContext& context) {
       if (!memory.take(context.segment.size() / 8)) return;
       DocIdSet& set = passed.parts[context.part].emplace(context.segment.size());
       for_each_doc_id(iterator, context, [&](DocId doc_id) {

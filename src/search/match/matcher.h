@@ -21,6 +21,8 @@
 
 namespace cobnut::search {
 
+struct IteratorProfile;
+
 // Sets each distance to that of the key's nearest vector. They arrive as NaN, and stay so where the
 // key or its vector is gone.
 using Measure = std::function<void(const VectorQuery& query, std::span<Neighbour> candidates)>;
@@ -30,9 +32,10 @@ struct MatchOptions {
   const Slots* slots = nullptr;                 // only keys of these match
   std::optional<std::vector<KeyId>> keys = {};  // only these match; in any order
   Scorer scorer = Scorer::kNone;
-  double tanh_factor = 4;   // BM25STD.TANH divides by it
-  bool scores_tags = true;  // false: BM25STD takes a tag for a filter
-  Measure measure = {};     // needed for KNN and VECTOR_RANGE
+  double tanh_factor = 4;               // BM25STD.TANH divides by it
+  bool scores_tags = true;              // false: BM25STD takes a tag for a filter
+  Measure measure = {};                 // needed for KNN and VECTOR_RANGE
+  IteratorProfile* profiles = nullptr;  // for FT.PROFILE: those of the tree's nodes, in preorder
 };
 
 class Matcher {

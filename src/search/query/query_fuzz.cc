@@ -1,4 +1,6 @@
-// A query gives an error of one line, or a tree that keeps the promises of query.h.
+// A query gives an error of one line, or a tree that keeps the promises of query.h and plan.h.
+#include "base/text.h"
+#include "search/explain/plan.h"
 #include "search/query/parse.h"
 #include "search/testing/test_schema.h"
 #include "types/json/testing/test_json.h"
@@ -80,7 +82,11 @@ void try_query(Bytes text) {
   for (const int dialect : {1, 2}) {
     Result<Query> query = parse_query(text, kDefinition, {dialect, {{"p", "12"}, {"empty", ""}}});
     ASSERT(query || query.error().find_first_of("\r\n") == std::string::npos);
-    if (query) check(kDefinition, query->root);
+    if (!query) continue;
+    check(kDefinition, query->root);
+    Budget budget;
+    for (const std::string& line : plan_lines(*query, kDefinition, budget))
+      ASSERT(printable(line) == line);
   }
 }
 

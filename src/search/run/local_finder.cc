@@ -10,6 +10,8 @@
 #include <span>
 #include <vector>
 
+#include "search/explain/profiler.h"
+#include "search/index/contents.h"
 #include "search/match/matcher.h"
 #include "search/run/prepared_query.h"
 #include "search/run/ranking.h"
@@ -54,11 +56,13 @@ class Finding {
   void stream(const LocalFinder::Consume& consume) {
     if (query_.knn || !wants_all_by_age()) return consume(run());
     constexpr size_t kBatchRowsMin = 8;  // so that the loads of cold values overlap
+    const StageTimer timer(source_.profiler, stages::kIndex);
     std::vector<Ranked> batch;
     size_t batch_size = kBatchRowsMin;
     const auto hand_over = [&] {
       const size_t bytes_before = budget_.bytes();
       found_.total = batch.size();
+      timer.count(batch.size());
       read_page(batch);
       const bool is_large = budget_.bytes() > bytes_before + kBatchRowBytes / 2;
       batch_size =
@@ -99,6 +103,8 @@ class Finding {
     options.measure = [this](const VectorQuery& query, std::span<Neighbour> candidates) {
       measure(query, candidates);
     };
+    if (source_.profiler != nullptr)
+      options.profiles = &source_.profiler->profile.iterators[query_.knn ? 1 : 0];
     if (!selection_.in_keys) return options;
     options.keys.emplace();
     for (const std::string& key : *selection_.in_keys) {
@@ -128,9 +134,11 @@ class Finding {
 
   // Ranks `spare` more matches than it needs. Returns whether the rows are complete.
   bool run_round(uint64_t spare) {
+    const StageTimer timer(source_.profiler, stages::kIndex);
     Ranking ranking(offset_ + std::min(rows_missing() + spare, kRowsMax + 1),
                     {descends(), descends()}, budget_);
     rank(ranking);
+    timer.count(ranking.arrivals());
     const uint64_t expected_total = found_.total = found_.rows.size() + ranking.arrivals();
     const std::span<const Ranked> best = ranking.finish();
     const std::span<const Ranked> page = best.subspan(std::min<uint64_t>(offset_, best.size()));
@@ -153,7 +161,7 @@ class Finding {
 
   void for_each_unread(const Matcher::Visit& visit) {
     if (query_.knn) {
-      neighbours_ = matcher_.nearest(*query_.knn, query_.knn->k - found_.rows.size());
+      find_neighbours();
       for (size_t i = 0; i < neighbours_.size() && budget_.step(); i++) visit(neighbours_[i].match);
     } else if (serials_read_.empty()) {
       matcher_.for_each(visit);
@@ -162,6 +170,16 @@ class Finding {
         if (!was_read(match)) visit(match);
       });
     }
+  }
+
+  void find_neighbours() {
+    IteratorProfile* const profile =
+        source_.profiler ? &source_.profiler->profile.iterators.front() : nullptr;
+    const Stopwatch watch(profile ? &profile->time_us : nullptr);
+    neighbours_ = matcher_.nearest(*query_.knn, query_.knn->k - found_.rows.size());
+    if (profile == nullptr) return;
+    profile->reads++;
+    profile->matches += neighbours_.size();
   }
 
   void rank(Ranking& ranking) {
@@ -199,6 +217,8 @@ class Finding {
   }
 
   void rank_batch_by_keys(std::span<const Match> batch, Ranking& ranking) {
+    const StageTimer timer(source_.profiler, stages::kSortKeys);
+    timer.count(batch.size());
     std::vector<RowValue> values(batch.size());
     read_keys(batch, std::identity(), KeySource::Purpose::kPeek,
               [&](size_t i, const StoredKey& key, bool) {
@@ -214,6 +234,8 @@ class Finding {
   // -- distances, numbered as PreparedQuery::distance_names; NaN stands for none
 
   void measure(const VectorQuery& query, std::span<Neighbour> candidates) {
+    const StageTimer timer(source_.profiler, stages::kDistances);
+    timer.count(candidates.size());
     const size_t bytes_per_step = source_.definition.on == KeyType::kJson ? 4 : 64;
     read_keys(
         candidates, &Neighbour::match, KeySource::Purpose::kPeek,
@@ -261,11 +283,13 @@ class Finding {
   void read_page(std::span<const Ranked> page) {
     const uint64_t count = found_.rows.size() + std::min<uint64_t>(page.size(), rows_missing());
     if (count > kRowsMax) return budget_.fail(kTooManyRows);
+    const StageTimer timer(source_.profiler, stages::kLoader);
     found_.rows.reserve(count);
     serials_read_.reserve(count);
     while (!page.empty() && rows_missing() > 0 && budget_.ok()) {
       const auto batch = page.first(std::min<uint64_t>({page.size(), rows_missing(), kBatchKeys}));
       page = page.subspan(batch.size());
+      timer.count(batch.size());
       std::vector<MatchRead> readings(batch.size());
       read_keys(batch, &Ranked::match,
                 loader_.needs_value() ? KeySource::Purpose::kUse : KeySource::Purpose::kName,
@@ -343,13 +367,29 @@ class Finding {
   bool may_be_unsorted_ = false;
 };
 
+Result<PreparedQuery> prepare_for(const LocalFinder::Source& source, const Selection& selection,
+                                  Budget& budget) {
+  const StageTimer timer(source.profiler, stages::kParsing);
+  Result<PreparedQuery> query = prepare_query(selection, source.definition, budget);
+  if (source.profiler == nullptr || !query) return query;
+  source.profiler->describe(*query, source.definition, budget);
+  Profile& profile = source.profiler->profile;
+  profile.dialect = selection.options.dialect;
+  profile.documents = source.snapshot->documents;
+  profile.segments = source.snapshot->parts.size();
+  return query;
+}
+
 template <typename Use>
 void with_finding(const LocalFinder::Source& source, const Selection& selection, Budget& budget,
                   const Use& use) {
-  Result<PreparedQuery> query = prepare_query(selection, source.definition, budget);
+  Result<PreparedQuery> query = prepare_for(source, selection, budget);
   if (!query) budget.fail(query.error());
   if (!budget.ok()) return;
-  Finding finding(source, selection, *query, budget);
+  Finding finding = [&] {
+    const StageTimer timer(source.profiler, stages::kLookup);
+    return Finding(source, selection, *query, budget);
+  }();
   if (budget.ok()) use(finding);
 }
 

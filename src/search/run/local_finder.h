@@ -18,6 +18,8 @@
 
 namespace cobnut::search {
 
+class Profiler;
+
 class LocalFinder final : public Finder {
  public:
   struct Source {
@@ -28,6 +30,7 @@ class LocalFinder final : public Finder {
     int64_t now_ms;
     const Slots* slots;       // Only keys of these match. With nullptr all do.
     bool scores_tags = true;  // see MatchOptions
+    Profiler* profiler = nullptr;
   };
 
   explicit LocalFinder(Source source) : source_(std::move(source)) {}

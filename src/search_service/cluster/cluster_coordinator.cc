@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "search/aggregate/aggregate_plan.h"
+#include "search/explain/profiler.h"
 #include "search/run/prepared_query.h"
 #include "search_service/cluster/masters.h"
 #include "search_service/cluster/own_answer.h"
@@ -159,7 +160,10 @@ search::ResultRows ClusterCoordinator::find(const IndexPointer& index,
     parts.push_back(std::move(answer.rows));
   if (access != RowAccess::kReturn && masters_.has_old_master())
     return find(index, selection, RowAccess::kReturn);
-  return search::merge_rows(selection, std::move(parts), task_);
+  const search::StageTimer timer(task_.profiler, search::stages::kMerger);
+  search::ResultRows merged = search::merge_rows(selection, std::move(parts), task_);
+  timer.count(merged.rows.size());
+  return merged;
 }
 
 void ClusterCoordinator::feed(const IndexPointer& index, const search::AggregateRequest& aggregate,

@@ -1,10 +1,13 @@
 #include "search_service/cluster/masters.h"
 
 #include <algorithm>
+#include <span>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/text.h"
 #include "resp/request_encoder.h"
+#include "search/explain/profiler.h"
 #include "search_service/cluster/own_answer.h"
 #include "search_service/search_task.h"
 #include "server_state/cluster.h"
@@ -32,15 +35,21 @@ bool starts_with_any(Bytes text, std::initializer_list<Bytes> prefixes) {
 
 Result<Masters::Answers> Masters::ask(NodeRequest& request) {
   constexpr int64_t kCatalogMs = 30'000;  // a command that changes the catalog has no timeout
+  const search::StageTimer timer(task_.profiler, search::stages::kNetwork);
   if (Status chosen = choose_nodes(); !chosen.ok()) return Error{chosen.error()};
+  if (is_profiled(request)) {
+    task_.profiler->shards.clear();
+    for (const NodeView* node : asked_) task_.profiler->shards.push_back({node->id});
+  }
   const int64_t now_ms = monotonic_clock_ms();
   if (task_.deadline_ms() != INT64_MAX)
     request.timeout_ms = static_cast<uint64_t>(std::max<int64_t>(task_.deadline_ms() - now_ms, 1));
 
   const std::shared_ptr<Exchange> exchange = send(request);
   Answers answers(asked_.size());
-  const auto myself = std::ranges::find(asked_, &view_->myself());
-  if (myself != asked_.end()) answers[myself - asked_.begin()] = own_answer(task_, request);
+  const size_t own_place = std::ranges::find(asked_, &view_->myself()) - asked_.begin();
+  if (own_place < asked_.size()) answers[own_place] = answer_of_myself(request, own_place);
+  if (is_profiled(request)) timer.count(asked_.size());
   if (exchange == nullptr) return answers;
 
   const Status came = await(*exchange, request.is_about_index() ? INT64_MAX : now_ms + kCatalogMs);
@@ -51,9 +60,28 @@ Result<Masters::Answers> Masters::ask(NodeRequest& request) {
     if (taken.empty()) continue;  // it is this node, or another one has failed first
     const Response& response = taken.mapped();
     if (response.kind != Response::Kind::kString) return refusal_of(*asked_[i], request, response);
-    answers[i] = decode_answer(response.text, task_);
+    answers[i] = answer_of_other(request, i, response.text);
   }
   return answers;
+}
+
+bool Masters::is_profiled(const NodeRequest& request) const {
+  return task_.profiler != nullptr && request.is_query();
+}
+
+NodeAnswer Masters::answer_of_myself(const NodeRequest& request, size_t place) {
+  if (!is_profiled(request)) return own_answer(task_, request);
+  return keep_profile(profiled_answer(task_, request), place);
+}
+
+NodeAnswer Masters::answer_of_other(const NodeRequest& request, size_t place, Bytes message) {
+  if (!is_profiled(request) || !others_profile_) return decode_answer(message, task_);
+  return keep_profile(decode_profiled_answer(message, task_), place);
+}
+
+NodeAnswer Masters::keep_profile(ProfiledAnswer profiled, size_t place) {
+  task_.profiler->shards[place].profile = std::move(profiled.profile);
+  return std::move(profiled.answer);
 }
 
 bool Masters::tell(const NodeRequest& request) {
@@ -97,9 +125,10 @@ std::shared_ptr<Exchange> Masters::send(const NodeRequest& request) {
     task_.fail("ERR FT commands in a transaction or a script are not supported across masters");
   const std::string message = encode(request, task_);
   if (!task_.ok()) return nullptr;
-  const Bytes argv[] = {"FT._NODE", request.writes() ? "WRITE" : "READ", message};
+  const Bytes argv[] = {"FT._NODE", request.writes() ? "WRITE" : "READ", message, "PROFILE"};
+  const size_t argc = is_profiled(request) && others_profile_ ? 4 : 3;
   const size_t limit = is_exempt_ ? SIZE_MAX : task_.server.query_memory_limit();
-  auto exchange = std::make_shared<Exchange>(encode_request(argv), routes.size(),
+  auto exchange = std::make_shared<Exchange>(encode_request(std::span(argv, argc)), routes.size(),
                                              task_.server.query_budget, limit);
   if (const Status sent = task_.indexes.links.send(exchange, std::move(routes)); !sent.ok())
     task_.fail("TRYAGAIN the other masters cannot be asked: " + sent.error());
@@ -129,6 +158,9 @@ Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
   std::string refusal = describe(node) + " has replied " + printable(text);
   if (text == kMalformedMessage && request.is_recent()) {
     has_old_master_ = true;
+  } else if (text.starts_with("ERR wrong number of arguments") && is_profiled(request) &&
+             others_profile_) {
+    others_profile_ = false;
   } else if (text == Exchange::kNoRoom) {
     task_.await_exemption();
     is_exempt_ = true;

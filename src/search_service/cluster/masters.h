@@ -33,6 +33,10 @@ class Masters {
 
  private:
   Status choose_nodes();
+  bool is_profiled(const NodeRequest& request) const;
+  NodeAnswer answer_of_myself(const NodeRequest& request, size_t place);
+  NodeAnswer answer_of_other(const NodeRequest& request, size_t place, Bytes message);
+  NodeAnswer keep_profile(ProfiledAnswer profiled, size_t place);
   std::shared_ptr<Exchange> send(const NodeRequest& request);
   Status await(Exchange& exchange, int64_t until_ms);
   Error refusal_of(const NodeView& node, const NodeRequest& request, const Response& response);
@@ -42,7 +46,8 @@ class Masters {
   std::vector<const NodeView*> asked_;  // they point into view_
   std::set<std::string> targets_;       // nodes that own no slot, but have got keys by MIGRATE
   bool has_old_master_ = false;
-  bool is_exempt_ = false;  // SearchTask::await_exemption() has returned
+  bool others_profile_ = true;  // false: a master of 0.5.0 has refused it
+  bool is_exempt_ = false;      // SearchTask::await_exemption() has returned
 };
 
 }  // namespace cobnut::search_service

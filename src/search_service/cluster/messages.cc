@@ -50,9 +50,15 @@ auto members_of(T& whole) {
   } else if constexpr (kIsOneOf<T, IndexState>) {
     RETURN_MEMBERS(backfilling, progress, out_of_memory, indexing_ms, uses, dialects, cursors,
                    cursors_max, all_cursors, failures, last_error, last_error_key);
+  } else if constexpr (kIsOneOf<T, Profile>) {
+    RETURN_MEMBERS(total, parsing, waiting, lookup, dialect, documents, segments, iterators,
+                   stages);
+  } else if constexpr (kIsOneOf<T, IteratorProfile>) {
+    RETURN_MEMBERS(type, condition, children, lookup, time, reads, matches, estimate, term_count,
+                   terms);
   } else if constexpr (kIsOneOf<T, std::array<bool, 4>>) {
     RETURN_MEMBERS(first, second, third, fourth);
-  } else if constexpr (kIsOneOf<T, LoadItem, FieldFilter, GeoCircle, RowValue>) {
+  } else if constexpr (kIsOneOf<T, LoadItem, FieldFilter, GeoCircle, RowValue, StageProfile>) {
     RETURN_MEMBERS(first, second, third);
   } else {
     RETURN_MEMBERS(first, second);
@@ -71,6 +77,15 @@ bool is_allowed(SlotRange range) { return range.first <= range.last && range.las
 bool is_allowed(const search::QueryOptions& options) {
   return options.dialect >= 1 && options.dialect <= search::kDialectMax &&
          options.parameters.size() <= search::kParametersMax;
+}
+// The iterators form one tree.
+bool is_allowed(const search::Profile& profile) {
+  uint64_t missing = profile.iterators.empty() ? 0 : 1;
+  for (const search::IteratorProfile& iterator : profile.iterators) {
+    if (missing-- == 0) return false;
+    missing += iterator.children;
+  }
+  return missing == 0;
 }
 
 // The bytes of a double are reversed, so a round number makes a short varint.
@@ -224,12 +239,20 @@ std::string encode(const NodeAnswer& answer, search::Budget& budget) {
   return MessageWriter(budget).message(answer);
 }
 
+std::string encode(const ProfiledAnswer& answer, search::Budget& budget) {
+  return MessageWriter(budget).message(answer);
+}
+
 NodeRequest decode_request(Bytes bytes, search::Budget& budget) {
   return MessageReader(bytes, budget).message<NodeRequest>();
 }
 
 NodeAnswer decode_answer(Bytes bytes, search::Budget& budget) {
   return MessageReader(bytes, budget).message<NodeAnswer>();
+}
+
+ProfiledAnswer decode_profiled_answer(Bytes bytes, search::Budget& budget) {
+  return MessageReader(bytes, budget).message<ProfiledAnswer>();
 }
 
 }  // namespace cobnut::search_service

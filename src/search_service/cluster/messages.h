@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "search/aggregate/aggregate.h"
 #include "search/aggregate/partial_result.h"
+#include "search/explain/profile.h"
 #include "search/index/stats.h"
 #include "search/info.h"
 #include "search/run/selection.h"
@@ -80,11 +81,20 @@ struct NodeAnswer {
   std::optional<search::aggregation::PartialResult> part = {};
 };
 
+// The answer to FT._NODE READ with the argument PROFILE, which 0.5.0 refuses.
+struct ProfiledAnswer {
+  search::Profile profile = {};
+  NodeAnswer answer =
+      {};  // It comes last, since only the end of a message tells that it has no part.
+};
+
 std::string encode(const NodeRequest& request, search::Budget& budget);
 std::string encode(const NodeAnswer& answer, search::Budget& budget);
+std::string encode(const ProfiledAnswer& answer, search::Budget& budget);
 
 // They take the memory of the result from the budget. Malformed bytes fail it.
 NodeRequest decode_request(Bytes bytes, search::Budget& budget);
 NodeAnswer decode_answer(Bytes bytes, search::Budget& budget);
+ProfiledAnswer decode_profiled_answer(Bytes bytes, search::Budget& budget);
 
 }  // namespace cobnut::search_service

@@ -44,6 +44,12 @@ void check_all(Bytes input) {
   check_message(answer, decode_answer, input);
   answer.part = {7, {"batch"}};
   check_message(answer, decode_answer, input);
+
+  ProfiledAnswer profiled{.answer = answer};
+  profiled.profile.iterators = {
+      {"NOT", "", 1}, {.type = "TAG", .condition = "x", .term_count = 1, .terms = {"red"}}};
+  profiled.profile.stages = {{"Index", 20, 3}};
+  check_message(profiled, decode_profiled_answer, input);
 }
 
 }  // namespace

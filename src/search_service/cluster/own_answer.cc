@@ -7,6 +7,7 @@
 #include "search/aggregate/aggregate_plan.h"
 #include "search_service/coordinator.h"
 #include "search_service/index_view.h"
+#include "search_service/profiling.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
 
@@ -75,7 +76,7 @@ void aggregate_part(SearchTask& task, const NodeRequest& request, const IndexPoi
   const auto aggregate = task.check(search::parse_recipe(std::move(recipe), index->definition()));
   if (!aggregate) return;
   search::aggregation::PipelineRun run(aggregate->plan->pipeline, index->definition(), task,
-                                       aggregate->recipe.table_bytes_max);
+                                       aggregate->recipe.table_bytes_max, task.profiler);
   const auto add = [&](search::ResultRows rows) { run.add(std::move(rows)); };
   IndexView(task, index).stream(aggregate->plan->selection, &slots, add);
   answer.part = run.finish_part();
@@ -142,6 +143,12 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   if (state.key_losses.load() != key_losses) answer.slots.clear();
   if (task.may_yield() && state.is_down.load()) task.fail(std::string(err::kClusterDown));
   return answer;
+}
+
+ProfiledAnswer profiled_answer(SearchTask& task, const NodeRequest& request) {
+  Profiling profiling(task);
+  NodeAnswer answer = own_answer(task, request);
+  return {profiling.finish(), std::move(answer)};
 }
 
 // ---- the catalog

@@ -19,6 +19,7 @@ namespace cobnut::search_service {
 class SearchTask;
 
 NodeAnswer own_answer(SearchTask& task, const NodeRequest& request);
+ProfiledAnswer profiled_answer(SearchTask& task, const NodeRequest& request);
 
 using EntriesByHash = std::map<uint64_t, EncodedEntry>;
 EntriesByHash own_entries(Server& server);
