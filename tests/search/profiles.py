@@ -85,6 +85,9 @@ def test_explain(fixture: SearchFixture) -> None:
         "} => {$yield_distance_as: __v_score; $ef_runtime: 64}"]
     script(client, """
         FT.EXPLAIN i (*) DIALECT 1 -> Syntax error*
+        FT.EXPLAIN i @tag:(@n:{a}) DIALECT 2 -> Syntax error*
+        FT.EXPLAIN i @n:(red DIALECT 2 -> Syntax error*
+        FT.EXPLAIN i @tag:red DIALECT 2 -> Expected a TEXT field at offset 0 near tag
         FT.EXPLAINCLI i red NEARBY -> Unknown argument*
         FT.EXPLAIN j red -> j: no such index""")
 

@@ -54,6 +54,8 @@ class Parser {
     Query result;
     if (!in_.is_first_dialect() && in_.accept("=>")) result.knn = read_knn(in_);
     in_.expect(Token::Kind::kEnd);
+    if (not_text_)
+      in_.field(*not_text_, FieldType::kText);  // As in Redis, syntax errors come first.
     result.root = root ? std::move(*root) : in_.make(result.knn ? Kind::kAll : Kind::kNothing);
     return result;
   }
@@ -205,7 +207,8 @@ class Parser {
   }
 
   void add_text_field(std::vector<FieldNumber>& numbers, const Token& name) {
-    const Field* field = in_.field(name, FieldType::kText);
+    const Field* field = in_.field(name);
+    if (field && field->type != FieldType::kText && !not_text_) not_text_ = name;
     if (field && scope_->all && scope_->all->contains(field->number)) {
       numbers.push_back(field->number);
     }
@@ -235,6 +238,7 @@ class Parser {
   TokenReader& in_;
   const TextScope widest_;
   const TextScope* scope_ = &widest_;
+  std::optional<Token> not_text_;  // the first field of another type that stands before a text
   size_t depth_ = 0;
 };
 
