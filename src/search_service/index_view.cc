@@ -8,6 +8,7 @@
 #include "base/errors.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
+#include "search/explain/profiler.h"
 #include "search/match/listings.h"
 #include "search_service/covered_stores.h"
 
@@ -32,6 +33,12 @@ Timestamp timestamp_of_read(const SearchTask& task, std::span<Shard* const> shar
   for (const Shard* shard : shards) clock_ms = std::max(clock_ms, shard->keyspace.clock_ms());
   if (!task.may_yield()) return {clock_ms, task.now_ms()};
   return timestamp_now(std::max(monotonic_clock_ms(), clock_ms));
+}
+
+// In FT.HYBRID a tag only filters. No other command peeks at rows in the order of their scores, and
+// nothing else tells its requests apart when they come from a node of 0.5.0.
+bool is_for_fusion(const search::Selection& selection, RowAccess access) {
+  return access == RowAccess::kPeek && selection.order == search::Selection::Order::kRank;
 }
 
 // Shows the console a search that has waited long for its index.
@@ -77,6 +84,7 @@ void catch_up(SearchTask& task, LiveIndex& index) {
 
 // A follower drops keys before it opens its gate. So the gates come before the queue.
 IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_(std::move(index)) {
+  const search::StageTimer timer(task.profiler, search::stages::kWaiting);
   for (const StorePointer& store : covered_stores(task.server, index_->definition()))
     pass_gate(*store);
   if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
@@ -172,8 +180,9 @@ search::ResultRows IndexView::find(const search::Selection& selection, const sea
                                    RowAccess access) {
   if (!task_.ok()) return {};
   touches_ = access == RowAccess::kReturn && !task_.client.no_touch;
-  search::ResultRows rows = access == RowAccess::kRetest ? finder(slots).retest(selection, task_)
-                                                         : finder(slots).find(selection, task_);
+  search::LocalFinder local = finder(slots, !is_for_fusion(selection, access));
+  search::ResultRows rows =
+      access == RowAccess::kRetest ? local.retest(selection, task_) : local.find(selection, task_);
   end_query(selection);
   return rows;
 }
@@ -185,11 +194,13 @@ void IndexView::stream(const search::Selection& selection, const search::Slots* 
   end_query(selection);
 }
 
-search::LocalFinder IndexView::finder(const search::Slots* slots) {
-  return {index_->definition(), index_->extractor, snapshot_, *this, task_.now_ms(), slots};
+search::LocalFinder IndexView::finder(const search::Slots* slots, bool scores_tags) {
+  return search::LocalFinder({index_->definition(), index_->extractor, snapshot_, *this,
+                              task_.now_ms(), slots, scores_tags, task_.profiler});
 }
 
 void IndexView::end_query(const search::Selection& selection) {
+  const search::StageTimer timer(task_.profiler, search::stages::kWaiting);
   await_tickets();
   if (task_.admit()) index_->count_use(selection.options.dialect);
 }

@@ -81,7 +81,7 @@ class TestIndex final : public KeySource, public Finder {
     return find(selection, budget, nullptr);
   }
   ResultRows find(const Selection& selection, Budget& budget, const Slots* slots) {
-    return LocalFinder(definition, extractor, index.snapshot(), *this, kNow, slots)
+    return LocalFinder({definition, extractor, index.snapshot(), *this, kNow, slots})
         .find(selection, budget);
   }
 
