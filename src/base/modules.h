@@ -8,20 +8,20 @@ namespace cobnut {
 
 struct BuiltInModule {
   Bytes name;
-  Bytes group;     // the command group that holds the module's commands
-  Bytes files[2];  // a part of the name of its library, for Redis and for Valkey
+  Bytes groups[2];  // the command groups that hold the module's commands
+  Bytes files[2];   // a part of the name of its library, for Redis and for Valkey
 };
 inline constexpr BuiltInModule kBuiltInModules[] = {
-    {"ReJSON", "json", {"rejson", "libjson"}},
-    {"bf", "bf", {"redisbloom", "valkey_bloom"}},
-    {"search", "search", {"redisearch", "libsearch"}},
+    {"ReJSON", {"json"}, {"rejson", "libjson"}},
+    {"bf", {"bf"}, {"redisbloom", "valkey_bloom"}},
+    {"search", {"search", "suggestion"}, {"redisearch", "libsearch"}},
 };
 constexpr int kModuleVersion = 80800;  // they answer as those of Redis 8.8.0
 
 // Clients would take "unknown command" for a missing module.
 inline constexpr Bytes kUnsupportedModuleCommands[] = {
-    "FT.ADD",        "FT.DEL",    "FT.DICTADD", "FT.DICTDEL", "FT.DICTDUMP",   "FT.EXPLAIN",
-    "FT.EXPLAINCLI", "FT.GET",    "FT.MGET",    "FT.PROFILE", "FT.SPELLCHECK", "FT.SUGADD",
-    "FT.SUGDEL",     "FT.SUGGET", "FT.SUGLEN",  "FT.SYNADD",  "FT.SYNDUMP",    "FT.SYNUPDATE"};
+    "FT.ADD",        "FT.DEL",        "FT.DICTADD", "FT.DICTDEL",  "FT.DICTDUMP",
+    "FT.EXPLAIN",    "FT.EXPLAINCLI", "FT.GET",     "FT.MGET",     "FT.PROFILE",
+    "FT.SPELLCHECK", "FT.SYNADD",     "FT.SYNDUMP", "FT.SYNUPDATE"};
 
 }  // namespace cobnut

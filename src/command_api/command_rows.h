@@ -84,7 +84,7 @@ constexpr bool lower_case(std::string_view name) {
 constexpr bool redis_writes_in(std::string_view group) {
   constexpr std::string_view kGroups[] = {"bitmap", "generic",   "geo",    "hash", "hyperloglog",
                                           "list",   "scripting", "server", "set",  "sorted-set",
-                                          "stream", "string",    "json",   "bf"};
+                                          "stream", "string",    "json",   "bf",   "suggestion"};
   return std::ranges::find(kGroups, group) != std::end(kGroups);
 }
 

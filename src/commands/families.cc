@@ -51,6 +51,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kJsonArrayCommands, Type::kJson},
     {&kBloomCommands, Type::kBloom},
     {&kBloomReadCommands, Type::kBloom},
+    {&kSuggestionCommands, Type::kSuggestions},
     {&kSearchIndexCommands},
     {&kSearchQueryCommands},
     {&kSearchConfigCommands},

@@ -33,6 +33,8 @@ inline constexpr CommandGroup kJsonGroup{
     "json", "@json", "8.0.0", "O(N) where N is the size of the values that the path visits"};
 inline constexpr CommandGroup kSearchGroup{"search", "@search", "8.0.0",
                                            "O(N) where N is the number of indexes"};
+inline constexpr CommandGroup kSuggestionGroup{"suggestion", "@search", "8.0.0",
+                                               "O(log(N)) where N is the number of suggestions"};
 
 // commands/hash
 extern const std::span<const CommandSpec> kHashCommands;
@@ -86,6 +88,8 @@ extern const std::span<const CommandSpec> kJsonArrayCommands;
 // commands/bloom
 extern const std::span<const CommandSpec> kBloomCommands;
 extern const std::span<const CommandSpec> kBloomReadCommands;
+// commands/suggestion
+extern const std::span<const CommandSpec> kSuggestionCommands;
 // commands/search
 extern const std::span<const CommandSpec> kSearchIndexCommands;
 extern const std::span<const CommandSpec> kSearchQueryCommands;

@@ -38,6 +38,8 @@ constexpr const char* kSharingSamples[] = {
     "digest K",
     "exists K h:none K",
     "expiretime K",
+    "ft.sugget K 11 fuzzy withscores withpayloads",
+    "ft.suglen K",
     "geodist K 101 102",
     "geohash K 101",
     "geopos K 101 999",
@@ -117,6 +119,12 @@ std::string json_with(const std::string& text) {
   return "json.set K $ " + in_quotes(R"({"a":[1,2,"xy"],"s":"x.","t":")" + text + "\"}");
 }
 
+std::vector<std::string> suggestions(int count) {
+  std::vector<std::string> requests(count, "ft.sugadd K ");
+  for (int i = 0; i < count; i++) requests[i] += std::to_string(100 + i) + " 1 payload p";
+  return requests;
+}
+
 struct HotKey {
   std::string name;
   std::vector<std::string> requests;  // that make it
@@ -145,6 +153,7 @@ std::vector<HotKey> hot_keys() {
       {"h:json", {json_with("short")}, "raw"},
       {"h:json-branch", {json_with(std::string(17'000, 'j'))}, "raw"},
       {"h:bloom", {"bf.madd K" + numbers(200)}, "raw"},
+      {"h:suggestions", suggestions(40), "raw"},
   };
 }
 

@@ -46,10 +46,10 @@ end)lua";
 
 constexpr const char* kTwinMaps[] = {"s*",     "st*",    "string0*", "set0*",  "l*",
                                      "list0*", "zset*",  "zset0*",   "hash2*", "hash3*",
-                                     "json*",  "bloom*", "db:2"};
+                                     "json*",  "bloom*", "words*",   "db:2"};
 // Each has only one key, so that no other map takes keys from it.
-constexpr const char* kUnloggedTwinMaps[] = {"string1*", "set1*", "list1*", "zset1*", "hash1*",
-                                             "stream1*", "log1*", "json1*", "bloom1*"};
+constexpr const char* kUnloggedTwinMaps[] = {"string1*", "set1*", "list1*", "zset1*",  "hash1*",
+                                             "stream1*", "log1*", "json1*", "bloom1*", "words1*"};
 constexpr const char* kTwinMapFields[] = {
     "ttl 2s ttl-on create", "ttl 3s ttl-on write", "ttl none",        "max-idle 2s",
     "max-idle none",        "max-size 3",          "max-size 2kb",    "max-size none",

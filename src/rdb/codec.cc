@@ -11,8 +11,8 @@ namespace cobnut::rdb {
 namespace {
 
 constexpr const Codec* kCodecs[] =  // by Type
-    {&kStringCodec, &kListCodec,   &kSetCodec,  &kZsetCodec,
-     &kHashCodec,   &kStreamCodec, &kJsonCodec, &kBloomCodec};
+    {&kStringCodec, &kListCodec, &kSetCodec,   &kZsetCodec,       &kHashCodec,
+     &kStreamCodec, &kJsonCodec, &kBloomCodec, &kSuggestionsCodec};
 static_assert(std::size(kCodecs) == kTypeCount, "each Type needs a codec");
 
 const Codec* codec_of_module(Reader ahead) {

@@ -64,6 +64,7 @@ extern const Codec kHashCodec;
 extern const Codec kStreamCodec;
 extern const Codec kJsonCodec;
 extern const Codec kBloomCodec;
+extern const Codec kSuggestionsCodec;
 
 constexpr uint64_t reads(std::initializer_list<ValueType> types) {
   uint64_t bits = 0;

@@ -15,6 +15,7 @@ constexpr uint64_t kJsonTextId = 0x45e25238df912c03;     // ReJSON-RL 3: Redis t
 constexpr uint64_t kJsonCborId = 0x45e25238df912c04;     // ReJSON-RL 4: Redis 8.8
 constexpr uint64_t kRedisBloomId = 0x3016e5a289bef804;   // MBbloom-- 4
 constexpr uint64_t kValkeyBloomId = 0x6e5a2899f96dac01;  // bloomfltr 1
+constexpr uint64_t kSuggestionsId = 0x7286e7badb2e8001;  // cobnutsug 1: only Cobnut
 
 enum class ModuleField : uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
 

@@ -62,6 +62,12 @@ inline constexpr FeatureRow kFeatureRows[] = {
      .fallback = "no idempotent ids of streams, and gets the entries that XNACK has released as "
                  "those of a consumer without a name",
      .advice = "If it is Redis 8.8 or later, name it in repl-xnack-replicas"},
+    {.name = "suggestions",
+     .types = type_bits({Type::kSuggestions}),
+     .release = "0.6.0",
+     .log_format = 7,
+     .capability = "cobnut-suggestions",
+     .refusal = "ERR a replica lacks suggestions: upgrade it to Cobnut 0.6.0 or later first"},
 };
 
 // Lookups in a list of rows. The server uses kFeatures, and tests can bring rows of their own.

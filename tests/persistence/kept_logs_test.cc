@@ -207,6 +207,16 @@ constexpr Expectation kExtendedExpectations[] = {
     {"xadd y idmp p a * f v", "9000000000000-2"},
     {"xpending x g - + 9", "[[9000000000000-1, , -1, 0, ], [9000000000000-2, , -1, 3, ], ]"}};
 
+// From format 7 on, another one has suggestions.
+constexpr const char* kSuggestions[] = {"select 8", "ft.sugadd words Hello 2 payload greeting",
+                                        "ft.sugadd words hero 1", "select 0"};
+constexpr const char* kSuggestionChanges[] = {"select 8", "ft.sugadd words Hello 4 incr",
+                                              "ft.sugdel words hero", "ft.sugadd names Ada 1"};
+constexpr Expectation kSuggestionExpectations[] = {
+    {"select 8", "OK"},
+    {"ft.sugget words he withscores withpayloads", "[Hello, 3, greeting, ]"},
+    {"ft.sugget names a", "[Ada, ]"}};
+
 void check_expectations(Connection& client, std::span<const Expectation> expectations) {
   for (const Expectation& expectation : expectations) {
     CAPTURE(std::string(expectation.request));
@@ -226,6 +236,8 @@ void check_log(const std::string& files, int format = aof::kFirstFormat) {
     check_expectations(client, kModuleExpectations);
   if (format >= kFeatures.oldest(kExtendedStreamsFeature)->log_format)
     check_expectations(client, kExtendedExpectations);
+  if (format >= kFeatures.oldest(kFeatures.of_type(Type::kSuggestions))->log_format)
+    check_expectations(client, kSuggestionExpectations);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {
@@ -247,6 +259,7 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     Connection client = server.connect();
     run_all(client, kModuleValues);
     run_all(client, kExtendedStream);
+    run_all(client, kSuggestions);
     run_all(client, kFirst);
     client.run({"BGREWRITEAOF"});
     REQUIRE(eventually([&] { return info_value(client, "default", "aof_rewrites") == "1"; }));
@@ -255,6 +268,7 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     run_all(client, kThird);
     run_all(client, kModuleChanges);
     run_all(client, kExtendedChanges);
+    run_all(client, kSuggestionChanges);
     REQUIRE(client.run({"BACKUP", "all"}).text() == "OK");
   }
   const std::string files = directory.path + "/backups/all";

@@ -39,7 +39,7 @@ from .report.figures import Table
 from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
-                   peaks, replicas, snapshot, stores, tls, upkeep)
+                   peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -94,6 +94,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + failover.ROW_NAMES + [failover_instructions.NAME] +
             tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
+            suggestions.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
             crowds.ROW_NAMES + list(peaks.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
@@ -298,6 +299,7 @@ class Bench:
                      lambda run: json_rows.measure(self.wanted, run, self.peer, self.options.json_module) +
                      bloom_rows.measure(self.wanted, run))
         if self.ours.is_cobnut:
+            suggestions.run(self.wanted, self.alone)
             search_rows.run(self.wanted, Setting(self.alone, self.options.scale, self.options.pgvector),
                             self.options.write_docs, functools.partial(command_of, self.options))
             placed = placed_rows(self.options)

@@ -127,9 +127,13 @@ const Lines kJson = lines_of(
 const Lines kBloom = lines_of(
     "BF.MADD k %e %e %n; BF.MEXISTS k %e %n; BF.INFO k; BF.DEBUG k; BF.SCANDUMP k %n; "
     "BF.LOADCHUNK k %n %e");
+const Lines kSuggestions = lines_of(
+    "FT.SUGADD k %e %f; FT.SUGADD k %e %f INCR PAYLOAD %e; FT.SUGDEL k %e; FT.SUGLEN k; "
+    "FT.SUGGET k %e FUZZY WITHSCORES WITHPAYLOADS; FT.SUGGET k a MAX %n");
 const std::vector<std::pair<std::string, const Lines*>> kScripts = {
-    {"string", &kString}, {"list", &kList},     {"set", &kSet},        {"hash", &kHash},
-    {"zset", &kZset},     {"stream", &kStream}, {"ReJSON-RL", &kJson}, {"MBbloom--", &kBloom}};
+    {"string", &kString},  {"list", &kList},       {"set", &kSet},
+    {"hash", &kHash},      {"zset", &kZset},       {"stream", &kStream},
+    {"ReJSON-RL", &kJson}, {"MBbloom--", &kBloom}, {"trietype0", &kSuggestions}};
 const std::vector<std::string> kElements = {
     "a",
     "b",
@@ -164,6 +168,7 @@ const std::vector<std::string> kIds = {"0",
 const Lines kMade = lines_of(
     "JSON.SET k $ [1,[2.5,null],{}]; ; BF.INSERT k CAPACITY 2 ITEMS a b c; ; "
     "BF.INSERT k CAPACITY 2 SEED 0123456789abcdefghijklmnopqrstuv ITEMS a b c; ; "
+    "FT.SUGADD k a 1; FT.SUGADD k A -2 PAYLOAD e1; FT.SUGADD k Größe inf; FT.SUGADD k 12 0; ; "
     "SET k hello; ; SET k 12345; ; PFADD k a b c d e f g; ; PFADD k a b c; "
     "PFDEBUG TODENSE k; ; RPUSH k a b c 1 2 300 70000 5000000000; ; "
     "CONFIG SET list-max-listpack-size 2; RPUSH k a b c d e1 e2 e3; ; "

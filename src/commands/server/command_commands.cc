@@ -176,7 +176,8 @@ struct ListFilter {
 bool matches(const ListFilter& filter, const CommandSpec& spec) {
   if (filter.module) {
     return std::ranges::any_of(kBuiltInModules, [&](const BuiltInModule& module) {
-      return equal_ignore_case(module.name, *filter.module) && module.group == spec.group;
+      return equal_ignore_case(module.name, *filter.module) &&
+             std::ranges::count(module.groups, spec.group) > 0;
     });
   }
   if (filter.pattern) return glob_match(*filter.pattern, spec.name, true);

@@ -52,6 +52,9 @@ inline constexpr const char* kRequests[] = {
     "expireat $any $time_s",
     "flushall",
     "flushdb async",
+    "ft.sugadd $words $member $float",
+    "ft.sugadd $words $text $float incr payload $text",
+    "ft.sugdel $words $member",
     "function delete none",
     "function flush",
     "function load none",
@@ -274,8 +277,8 @@ class RequestGenerator {
     return kind + std::to_string(below(count));
   }
   std::string key(std::string_view kind) {
-    constexpr const char* kKinds[] = {"string", "list", "set",  "zset", "hash",
-                                      "stream", "log",  "json", "bloom"};
+    constexpr const char* kKinds[] = {"string", "list", "set",  "zset",  "hash",
+                                      "stream", "log",  "json", "bloom", "words"};
     const bool any = kind == "any" || one_in(40);  // sometimes of the wrong type
     return named(any ? kKinds[below(std::size(kKinds))] : std::string(kind).c_str(), 4);
   }

@@ -73,7 +73,7 @@ inline Found found_in(TestServer& server, const std::string& key) {
 inline std::string content_of(TestServer& server, const std::string& key, const std::string& type) {
   if (type == "+string") return server.run({"get", key});
   if (type == "+ReJSON-RL") return server.run({"json.get", key});
-  if (type == "+MBbloom--") return server.run({"dump", key});
+  if (type == "+MBbloom--" || type == "+trietype0") return server.run({"dump", key});
   if (type == "+list") return server.run({"lrange", key, "0", "-1"});
   if (type == "+set")
     return with_deadlines(server, key, elements_of(server.run({"smembers", key})), 1,

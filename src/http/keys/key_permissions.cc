@@ -9,8 +9,8 @@ namespace cobnut::http {
 namespace {
 
 // For each Type, the command whose reply has all that a preview shows.
-constexpr Bytes kPreviewCommands[] = {"get",     "lrange", "smembers", "zrange",
-                                      "hgetall", "xrange", "json.get", "bf.info"};
+constexpr Bytes kPreviewCommands[] = {"get",    "lrange",   "smembers", "zrange",   "hgetall",
+                                      "xrange", "json.get", "bf.info",  "ft.sugget"};
 static_assert(std::size(kPreviewCommands) == kTypeCount);
 
 bool allows_any_of(const acl::Selector& selector, const acl::CommandSet& commands) {

@@ -11,6 +11,7 @@
 #include "types/list/list_value.h"
 #include "types/set/set.h"
 #include "types/stream/stream.h"
+#include "types/suggestion/dictionary.h"
 #include "types/zset/zset.h"
 
 namespace cobnut::http {
@@ -137,6 +138,16 @@ ValuePreview preview_bloom(const Entry& entry, int64_t) {
   return preview;
 }
 
+ValuePreview preview_suggestions(const Entry& entry, int64_t) {
+  ValuePreview preview{.columns = {"score", "suggestion", "payload"}};
+  const suggestion::Dictionary& dictionary = suggestion::Dictionary::of(entry);
+  for (size_t i = 0; i < dictionary.elements() && !preview.has_more; i++) {
+    const suggestion::Suggestion& each = dictionary.at(i);
+    add_preview_row(preview, {format_double(each.score), each.text(), each.payload()});
+  }
+  return preview;
+}
+
 }  // namespace
 
 std::optional<uint64_t> value_length(const Entry& entry) {
@@ -159,6 +170,8 @@ std::optional<uint64_t> value_length(const Entry& entry) {
       break;
     case Type::kBloom:
       return bloom::Filter(entry.bytes()).sum(&bloom::Layer::items);
+    case Type::kSuggestions:
+      return entry.collection()->elements();
     case Type::kEnd:
       break;
   }
@@ -167,8 +180,8 @@ std::optional<uint64_t> value_length(const Entry& entry) {
 
 ValuePreview preview_of(const Entry& entry, int64_t now_ms) {
   constexpr ValuePreview (*kByType[])(const Entry&, int64_t) = {
-      preview_string, preview_list,   preview_set,      preview_zset,
-      preview_hash,   preview_stream, preview_document, preview_bloom};
+      preview_string, preview_list,     preview_set,   preview_zset,       preview_hash,
+      preview_stream, preview_document, preview_bloom, preview_suggestions};
   static_assert(std::size(kByType) == kTypeCount);
   return kByType[static_cast<size_t>(entry.type())](entry, now_ms);
 }

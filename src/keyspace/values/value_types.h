@@ -10,7 +10,18 @@
 
 namespace cobnut {
 
-enum class Type : uint8_t { kString, kList, kSet, kZset, kHash, kStream, kJson, kBloom, kEnd };
+enum class Type : uint8_t {
+  kString,
+  kList,
+  kSet,
+  kZset,
+  kHash,
+  kStream,
+  kJson,
+  kBloom,
+  kSuggestions,
+  kEnd
+};
 
 // Redis and Valkey have these types as modules. Which releases of Cobnut lack a type is a
 // different question, which server_state/feature_table.h answers.
@@ -33,6 +44,7 @@ inline constexpr TypeRow kTypeRows[] = {
     {Type::kStream, "stream", "stream", 6},
     {Type::kJson, "ReJSON-RL", "json", 5},
     {Type::kBloom, "MBbloom--", "bloom", 5},
+    {Type::kSuggestions, "trietype0", "search", 5},
 };
 
 // The answer to OBJECT ENCODING. It is stored, since it does not follow from the value: APPEND

@@ -2,19 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "base/bytes.h"
+#include "types/string/letter_case.h"
 
 namespace cobnut::search {
-
-// These lower one code point at a time, so ß stays ß. The size in bytes may change.
-void append_lowered(std::string& out, Bytes text);
-std::string lowered(Bytes text);
-
-// Unicode's full case folding, which makes ß equal to ss, and ς to σ. The Turkish ı becomes i,
-// since both have the capital I.
-std::string case_folded(Bytes lowered_text);
 
 enum class CharacterClass : uint8_t {
   kLetter,     // also digits, marks, symbols, and all of ASCII

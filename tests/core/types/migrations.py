@@ -1,5 +1,7 @@
 """Slot migrations of both kinds."""
-from tests.harness import HOST, resp, until
+from collections.abc import Callable
+
+from tests.harness import HOST, Client, resp, until
 from tests.harness.cluster import Node
 from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.fixtures.modules import OTHER_OPTIONS, ModuleFixture, assert_same, contents, write_samples
@@ -45,13 +47,14 @@ def test_migrations(fixture: ModuleFixture) -> None:
     assert_same(contents(source), before)
 
 
-def check_keys_stay(fixture: ModuleFixture, source: Node, target: Node) -> None:
+def check_keys_stay(fixture: ModuleFixture, source: Node, target: Node,
+                    write_keys: Callable[[Client, str], object] = write_samples) -> None:
     """The keys arrive first as changes, then in a snapshot, and last by MIGRATE."""
     gate = Gate(fixture, target)
     gate.close_at("SNAPSHOT-EOF")
     moves.begin(source, target)
     gate.wait()
-    write_samples(fixture.connect(source), TAG)
+    write_keys(fixture.connect(source), TAG)
     before = contents(source)
     gate.open()
     moves.await_end(fixture, source, b"failed")

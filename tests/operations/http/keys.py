@@ -102,7 +102,8 @@ def key_values(fixture: HttpFixture) -> None:
              "ZADD zset 1.5 a": [["1.5", "a"]], "HSET hash 1 2": [["1", "2"]],
              "XADD stream 1-1 a 1 b c": [["1-1", "a", "1"], ["", "b", "c"]],
              'JSON.SET json $ {"a":[1,"x"],"b":{}}': [["$.a[0]", "1"], ["$.a[1]", '"x"'], ["$.b", "{}"]],
-             "BF.RESERVE bloom 0.01 70": [["capacity", "70"], ["filters", "1"], ["expansion", "2"]]}
+             "BF.RESERVE bloom 0.01 70": [["capacity", "70"], ["filters", "1"], ["expansion", "2"]],
+             "FT.SUGADD words Ada 1.5 PAYLOAD 7": [["1.5", "Ada", "7"]]}
     run(server, *small)
     key = viewer.key("string")
     assert (key["map"], key["isMapTtl"], key["noPreview"]) == ("string*", True, "off") and "preview" not in key, key

@@ -35,7 +35,7 @@
 // A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
 // with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
-// producers or released entries.
+// producers or released entries, and format 7 adds the suggestions of FT.SUGADD.
 #pragma once
 
 #include <compare>

@@ -8,7 +8,7 @@ EXAMPLES = key_examples.EXAMPLES + collection_examples.EXAMPLES + server_example
 
 # The names are those of COMMAND LIST. A * stands for the rest of a name.
 REASONS = {
-    "The peers have it only with a module. The rows `json`, `bloom` and `search` measure these families.":
+    "The peers have it only with a module. The rows `json`, `bloom`, `search` and `suggestions` measure these.":
         "json.* bf.* ft.*",
     "Neither peer has it.":
         "map.* bless|* backup stick cl.throttle cluster|leave memory|curve sexpire sexpireat sexpiretime spersist "

@@ -1,0 +1,157 @@
+"""The dictionaries of FT.SUGADD beside persistence, replicas, migrations, memory limits and older releases."""
+import fnmatch
+import random
+
+from tests.harness import Client, until
+from tests.harness.fixtures.maps import NO_MAPS, log_format
+from tests.harness.fixtures.modules import ModuleFixture, assert_follows, assert_same, contents, following
+from tests.harness.marks import long
+from tests.harness.migrations import moves
+from tests.harness.migrations.gate import Gate
+from tests.harness.requests import run, script
+
+from .migrations import SLOT, TAG, check_keys_stay, migrate_keys
+from .restarts import bury
+
+SUGGESTIONS_FORMAT = 7
+REFUSAL = "ERR a replica lacks suggestions*"
+CAPABILITIES_BEFORE = ["cobnut-modules", "cobnut-streams"]  # those of Cobnut 0.5.0
+
+
+def write(client: Client, prefix: str = "", seed: int = 0) -> None:
+    """Changes a small and a large dictionary. The increments show a change that is applied twice."""
+    chance = random.Random(seed)
+    for key, texts in ((prefix + "few", 4), (prefix + "many", 300)):
+        words = [f"{chance.choice(['größe', 'GRÖSSE'])} {chance.randrange(texts)}" for _ in range(texts)]
+        run(client, [("FT.SUGDEL", key, word) for word in words[::4]])
+        run(client, [("FT.SUGADD", key, word, chance.random(), "INCR") for word in words[::2]])
+        run(client, [("FT.SUGADD", key, word, 1, "PAYLOAD", seed) for word in words[1::2]])
+
+
+def test_suggestions_in_log(fixture: ModuleFixture) -> None:
+    """the log brings suggestions back, also after compactions of both kinds, and only they raise its format"""
+    node = fixture.logged()
+    script(fixture.connect(node), "FT.SUGDEL k a -> 0 \n FT.SUGADD k a x -> ERR* \n SET plain 1 -> OK")
+    assert log_format(node) == 1
+    node.order("FT.SUGADD", "buried:words", "a", 1)
+    bury(node, b"buried:")
+    assert log_format(node) == SUGGESTIONS_FORMAT and node.ask("FT.SUGLEN", "buried:words") == 1
+    for number, compact in enumerate([node.verify, node.compact_generations, node.compact]):
+        write(client := fixture.connect(node), seed=2 * number)
+        compact()
+        write(client, seed=2 * number + 1)
+        before = contents(node)
+        node.restart(node.kill).close()
+        assert_same(contents(node), before, f"after {compact.__name__}")
+
+
+def test_suggestions_in_bgsave(fixture: ModuleFixture) -> None:
+    """BGSAVE holds the suggestions of its moment"""
+    node, client = fixture.node("--rdb-key-save-delay", 100_000)
+    write(client)
+    before = contents(node)
+    client.expect("BGSAVE", "Background saving started")
+    write(client, seed=1)
+    until("the save has ended", lambda: node.figure("rdb_bgsave_in_progress") == 0)
+    node.kill()
+    node.start()
+    assert_same(contents(node), before)
+
+
+def test_suggestions_on_replica(fixture: ModuleFixture) -> None:
+    """a replica gets suggestions in its full sync and in the stream, and so does its log"""
+    master, client = fixture.node()
+    write(client)
+    replica = fixture.logged(*following(master.port))
+    assert_follows(replica, master)
+    write(client, seed=1)
+    script(client, "COPY many copy -> 1 \n RENAME few renamed -> OK \n FT.SUGADD k a 1 -> 1 \n FT.SUGDEL k a -> 1")
+    assert_follows(replica, master)
+    before = contents(master)
+    master.kill()
+    replica.restart(replica.terminate).close()
+    assert_same(contents(replica), before)
+
+
+def test_suggestions_migrate(fixture: ModuleFixture) -> None:
+    """suggestions that change meanwhile migrate with their slot, and come back key by key"""
+    source, target = fixture.cluster([NO_MAPS] * 2)
+    write(client := fixture.connect(source), TAG)
+    gate = Gate(fixture, target)
+    gate.close_at("SNAPSHOT-EOF")
+    moves.begin(source, target)
+    gate.wait()
+    write(client, TAG, seed=1)
+    before = contents(source)
+    gate.open()
+    moves.await_end(fixture, source, b"success")
+    assert_same(contents(target), before)
+    until("the source has dropped the keys", lambda: moves.keys_in_slots(source) == 0)
+    assert migrate_keys(target, source) == b"OK"
+    for node in (source, target):
+        node.order("CLUSTER", "SETSLOT", SLOT, "NODE", source.id)
+    assert_same(contents(source), before)
+
+
+def test_suggestions_and_limits(fixture: ModuleFixture) -> None:
+    """maps and maxmemory count and evict suggestions, and a full server refuses only their growth"""
+    node, client = fixture.node("--maxmemory", "8mb", "--maxmemory-policy", "allkeys-lru",
+                                maps={"m:*": "max-size 100kb eviction lru"})
+    for prefix, keys in (("m:", 10), ("plain:", 300)):
+        run(client, [("FT.SUGADD", f"{prefix}{key}", text, 1, "PAYLOAD", "x" * 15_000)
+                     for key in range(keys) for text in "ab"])
+        until("dictionaries are evicted", lambda: len(client.call("KEYS", f"{prefix}*")) < keys)
+    script(client, """
+        CONFIG SET maxmemory 0 maxmemory-policy noeviction -> OK
+        FT.SUGADD k a 1 -> 1
+        CONFIG SET maxmemory 1 -> OK
+        FT.SUGADD k b 1 -> OOM*
+        FT.SUGGET k a -> [a]
+        FT.SUGDEL k a -> 1""")
+
+
+def test_suggestions_refused(fixture: ModuleFixture) -> None:
+    """no command, script or transaction makes suggestions while a replica lacks them; later that replica is refused"""
+    dumped = run(fixture.node()[1], [("FT.SUGADD", "k", "a", 1), ("DUMP", "k")])[1]
+    master, client = fixture.node()
+    link = fixture.older_replica(master, *CAPABILITIES_BEFORE)
+    client.expect("RESTORE k 0", REFUSAL, dumped)
+    script(client, f"""
+        FT.SUGADD k a 1 -> {REFUSAL}
+        EVAL return(redis.call(unpack(ARGV))) 0 FT.SUGADD k a 1 -> {REFUSAL}
+        MULTI -> OK
+        SET plain 1 -> QUEUED
+        FT.SUGADD k a 1 -> {REFUSAL}
+        EXEC -> EXECABORT*
+        DBSIZE -> 0
+        BF.ADD filter a -> 1""")
+    link.close()
+    until("the key can be made", lambda: client.text("FT.SUGADD k a 1") == "1")
+    assert fnmatch.fnmatch(fixture.psync(master, "cobnut", *CAPABILITIES_BEFORE)[1], "-" + REFUSAL)
+
+
+@long
+def test_suggestions_old_release(fixture: ModuleFixture) -> None:
+    """--old-binary keeps suggestions off its master, and refuses a log or dump.rdb that has them"""
+    program = fixture.old_release()
+    saved, client = fixture.node()
+    old = fixture.replica(saved, NO_MAPS, program=program)
+    client.expect("FT.SUGADD k a 1", REFUSAL)
+    old.kill()
+    until("the key can be made", lambda: client.text("FT.SUGADD k a 1") == "1")
+    client.ok("SAVE")
+    write(fixture.connect(logged := fixture.logged()))
+    for node, message in ((saved, "the module type cobnutsug"), (logged, "start the newer version")):
+        node.kill()
+        node.program = program
+        node.start()
+        assert node.await_exit() == 1 and message in node.log()
+        node.kill()
+
+
+@long
+def test_suggestions_old_target(fixture: ModuleFixture) -> None:
+    """a migration of suggestions to --old-binary fails, and the source keeps the keys"""
+    fixture.programs = [fixture.binary, fixture.old_release()]
+    source, target = fixture.cluster([NO_MAPS] * 2)
+    check_keys_stay(fixture, source, target, write)
