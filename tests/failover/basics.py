@@ -9,7 +9,7 @@ def test_master_dies(group: Group) -> None:
     """three servers form a group, and an acknowledged write survives the kill of its master"""
     group.form()
     group.order("SET", "key", "value")
-    group.order("FT.SUGADD", "words", "hello", 1)
+    assert group.ask("FT.SUGADD", "words", "hello", 1) == 1
     dead = group.kill_master()
     assert group.ask("GET", "key") == b"value"
     group.order("SET", "key", "newer")

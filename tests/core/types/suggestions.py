@@ -33,7 +33,7 @@ def test_suggestions_in_log(fixture: ModuleFixture) -> None:
     node = fixture.logged()
     script(fixture.connect(node), "FT.SUGDEL k a -> 0 \n FT.SUGADD k a x -> ERR* \n SET plain 1 -> OK")
     assert log_format(node) == 1
-    node.order("FT.SUGADD", "buried:words", "a", 1)
+    assert node.ask("FT.SUGADD", "buried:words", "a", 1) == 1
     bury(node, b"buried:")
     assert log_format(node) == SUGGESTIONS_FORMAT and node.ask("FT.SUGLEN", "buried:words") == 1
     for number, compact in enumerate([node.verify, node.compact_generations, node.compact]):
