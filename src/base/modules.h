@@ -8,13 +8,13 @@ namespace cobnut {
 
 struct BuiltInModule {
   Bytes name;
-  Bytes group;     // the command group that holds the module's commands
-  Bytes files[2];  // a part of the name of its library, for Redis and for Valkey
+  Bytes groups[2];  // the command groups that hold the module's commands
+  Bytes files[2];   // a part of the name of its library, for Redis and for Valkey
 };
 inline constexpr BuiltInModule kBuiltInModules[] = {
-    {"ReJSON", "json", {"rejson", "libjson"}},
-    {"bf", "bf", {"redisbloom", "valkey_bloom"}},
-    {"search", "search", {"redisearch", "libsearch"}},
+    {"ReJSON", {"json"}, {"rejson", "libjson"}},
+    {"bf", {"bf"}, {"redisbloom", "valkey_bloom"}},
+    {"search", {"search", "suggestion"}, {"redisearch", "libsearch"}},
 };
 constexpr int kModuleVersion = 80800;  // they answer as those of Redis 8.8.0
 

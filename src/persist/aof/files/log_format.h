@@ -35,8 +35,8 @@
 // A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
 // with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
-// producers or released entries.
-// Format 7 also adds the synonyms in the group record of a search index.
+// producers or released entries. Format 7 adds the suggestions of FT.SUGADD, and the synonyms in
+// the group record of a search index.
 #pragma once
 
 #include <compare>
