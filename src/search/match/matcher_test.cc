@@ -65,8 +65,9 @@ TEST_CASE("each scorer follows its formula") {
       {"quick ~brown", "TFIDF", 3, 0.5},
       {"quick dog", "TFIDF", 2.0 / 6, 0.75 / 12},
       {"*", "TFIDF", 1, 0.25},
-      {"@tag:{a}", "BM25STD", 0, 0},
-      {"@tag:{a}", "BM25STD.NORM", 0, 0},
+      {"@tag:{a}", "BM25STD", 0.211109, 0.080222},
+      {"@tag:{a}", "BM25STD.NORM", 1, 0.38},
+      {"-missing", "BM25STD.NORM", 0, 0},
   };
   for (const auto& each : cases) {
     CAPTURE(&each - cases);
