@@ -42,20 +42,21 @@ size_t slots_used(const Subtree& tree) {
   return tree.height == 0 ? tree.leaf().size : tree.branch().size;
 }
 
+// Counts suggestions that are now below the node of `tree`.
+void include_in(Subtree& tree, size_t count, const Summary& summary) {
+  if (tree.count == 0) tree.summary = summary;
+  tree.summary.add(summary);
+  tree.count += count;
+  tree.first = tree.height == 0 ? tree.leaf().slots[0] : tree.branch().slots[0].first;
+}
+
 // Computes the count, the summary and the first suggestion from the slots of the node.
 void summarize(Subtree& tree) {
   tree = {.node = tree.node, .height = tree.height};
-  if (slots_used(tree) == 0) return;
   if (tree.height == 0) {
-    tree.first = tree.leaf().slots[0];
-    tree.count = tree.leaf().size;
-    for (const Suggestion* each : tree.leaf().used()) tree.summary.add(Summary::of(*each));
-    return;
-  }
-  tree.first = tree.branch().slots[0].first;
-  for (const Subtree& child : tree.branch().used()) {
-    tree.count += child.count;
-    tree.summary.add(child.summary);
+    for (const Suggestion* each : tree.leaf().used()) include_in(tree, 1, Summary::of(*each));
+  } else {
+    for (const Subtree& child : tree.branch().used()) include_in(tree, child.count, child.summary);
   }
 }
 
@@ -195,7 +196,9 @@ Suggestion* Dictionary::make(Bytes key, Bytes text, float score, Bytes payload) 
 }
 
 void Dictionary::insert(size_t position, Suggestion* suggestion) {
-  edit(position, [&](Leaf& leaf, size_t index) { insert_slot(leaf, index, suggestion); });
+  const Summary added = Summary::of(*suggestion);
+  const auto change = [&](Leaf& leaf, size_t index) { insert_slot(leaf, index, suggestion); };
+  edit(position, change, &added);
 }
 
 void Dictionary::destroy(Suggestion* suggestion) {
@@ -204,9 +207,9 @@ void Dictionary::destroy(Suggestion* suggestion) {
 
 // ---- the shape of the tree
 
-void Dictionary::edit(size_t position, const LeafEdit& change) {
+void Dictionary::edit(size_t position, const LeafEdit& change, const Summary* added) {
   const bool appends = position == root_.count;
-  edit_below(root_, position, appends, change);
+  edit_below(root_, position, appends, change, added);
   if (slots_used(root_) == kNodeSlots) {
     Branch& top = *make_node<Subtree>();
     insert_slot(top, 0, root_);
@@ -222,15 +225,16 @@ void Dictionary::edit(size_t position, const LeafEdit& change) {
   }
 }
 
-void Dictionary::edit_below(Subtree& tree, size_t position, bool appends, const LeafEdit& change) {
+void Dictionary::edit_below(Subtree& tree, size_t position, bool appends, const LeafEdit& change,
+                            const Summary* added) {
   if (tree.height == 0) {
     change(tree.leaf(), position);
   } else {
     const size_t index = child_with(tree.branch(), position);
-    edit_below(tree.branch().slots[index], position, appends, change);
+    edit_below(tree.branch().slots[index], position, appends, change, added);
     rebalance(tree.branch(), index, appends);
   }
-  summarize(tree);
+  added != nullptr ? include_in(tree, 1, *added) : summarize(tree);
 }
 
 // Splits a child that is full, removes one that is empty, or merges it with a small neighbour.

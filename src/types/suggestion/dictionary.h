@@ -6,7 +6,7 @@
 // and its functions recurse no deeper than that.
 //
 // Owner: the thread that holds the shard. Any number of readers may call the const functions.
-// Cost: O(log N) for a change. A suggestion takes its block, and about 14 bytes of the tree.
+// Cost: O(log N) for a change. A suggestion takes its block, and about 17 bytes of the tree.
 #pragma once
 
 #include <array>
@@ -41,9 +41,9 @@ using Branch = Node<Subtree>;
 struct Subtree {
   void* node = nullptr;
   const Suggestion* first = nullptr;
-  size_t count = 0;  // the number of suggestions
-  Summary summary;
-  uint8_t height = 0;  // `node` is a Leaf at height 0, and a Branch above
+  size_t count = 0;      // the number of suggestions
+  Summary summary = {};  // It is meaningless while the count is 0.
+  uint8_t height = 0;    // `node` is a Leaf at height 0, and a Branch above
 
   Leaf& leaf() const { return *static_cast<Leaf*>(node); }
   Branch& branch() const { return *static_cast<Branch*>(node); }
@@ -83,8 +83,10 @@ class Dictionary final : public Collection {
   Suggestion* make(Bytes key, Bytes text, float score, Bytes payload);
   void insert(size_t position, Suggestion* suggestion);
   void destroy(Suggestion* suggestion);
-  void edit(size_t position, const LeafEdit& change);
-  void edit_below(Subtree& tree, size_t position, bool appends, const LeafEdit& change);
+  // `added` describes the new suggestion, if the change only inserts one.
+  void edit(size_t position, const LeafEdit& change, const Summary* added = nullptr);
+  void edit_below(Subtree& tree, size_t position, bool appends, const LeafEdit& change,
+                  const Summary* added);
   void rebalance(Branch& parent, size_t index, bool appends);
   template <typename Slot>
   void rebalance_as(Branch& parent, size_t index, bool appends);

@@ -61,7 +61,7 @@ class ModelRun {
   }
 
   void add(Dictionary& dictionary) {
-    const std::string text = some_text(9), payload = some_text(2);
+    const std::string text = some_text(14), payload = some_text(2);
     const float score = some_score(text);
     dictionary.set(text, score, payload);
     model[{key_of(text), text}] = {score, payload};
@@ -80,7 +80,9 @@ class ModelRun {
 
   void compare(const Dictionary& dictionary) {
     REQUIRE(dictionary.elements() == model.size());
-    const std::string prefix = some_text(5);
+    const auto near = model.lower_bound({key_of(some_text(6)), ""});
+    const std::string prefix =
+        (near == model.end() ? "" : near->first.second.substr(0, random_() % 11)) + some_text(1);
     const bool is_fuzzy = random_() % 2 == 0;
     CAPTURE(prefix);
     CAPTURE(is_fuzzy);
@@ -140,15 +142,17 @@ TEST_CASE("suggestions: completions equal those of a model, while the tree grows
   for (uint64_t seed = first; seed < first + 4; seed++) grow_and_shrink(seed);
 }
 
-TEST_CASE("suggestions: a summary is exact for equal scores, and close for long favourites") {
-  const auto best_rank = [](float short_score, float long_score) {
-    Summary summary = Summary::of({short_score, 0, 0, 0, 4});
+TEST_CASE("suggestions: a summary is exact for short prefixes and for equal scores") {
+  const auto best_rank = [](float short_score, float long_score, size_t typed) {
+    Summary summary = Summary::of({short_score, 0, 0, 0, 20});
     summary.add(Summary::of({long_score, 0, 0, 0, 100}));
-    return summary.best_rank(1);
+    return summary.best_rank(typed);
   };
-  CHECK(best_rank(1, 1) == 0.5);
-  CHECK(best_rank(-1, -1) == -0.1);
-  CHECK(best_rank(4, 100) == doctest::Approx(10));
+  CHECK(best_rank(4, 100, 1) == 10);
+  CHECK(best_rank(1, 1, 17) == 0.5);
+  CHECK(best_rank(-6, -6, 65) == -1);
+  CHECK(best_rank(4, 100, 9) >= rank_of(100, 100, 9));
+  CHECK(best_rank(4, 100, 9) < 12);
 }
 
 }  // namespace

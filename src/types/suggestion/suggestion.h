@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -44,37 +45,46 @@ inline size_t length_of(Bytes text) {
 
 // Returns the rank of a suggestion for a prefix of `typed` characters. As in Redis, the score is
 // divided by the square root of 1 + the number of characters that remain to be typed.
-inline double rank_of(double score, size_t length, size_t typed) {
-  return score / std::sqrt(static_cast<double>(1 + length - std::min(typed, length)));
+inline float rank_of(double score, size_t length, size_t typed) {
+  const auto divisor = static_cast<double>(1 + length - std::min(typed, length));
+  return static_cast<float>(score / std::sqrt(divisor));
 }
 
 // Summarizes some suggestions, so that a search can tell the best rank that any of them may have.
+// The best score alone is a poor bound if the high scores belong to long texts. So a summary has
+// the exact rank for each short prefix, where many suggestions match.
 struct Summary {
-  float best_score = -INFINITY;
-  float best_density = -INFINITY;  // the highest score / sqrt(length), rounded up
-  uint16_t shortest = UINT16_MAX, longest = 0;
+  static constexpr size_t kTypedMax = 7;  // characters
+
+  std::array<float, kTypedMax + 1> best_ranks = {};  // by the length of the prefix
+  float best_score = 0;
+  uint16_t shortest = 0, longest = 0;
 
   static Summary of(const Suggestion& one) {
-    constexpr double kRoundUp = 1 + 0x1p-22;  // two units in the last place of a float
-    const double density = std::max(rank_of(one.score, one.length, 1) * kRoundUp, 0x1p-126);
-    return {one.score, static_cast<float>(density), one.length, one.length};
+    Summary summary{.best_score = one.score, .shortest = one.length, .longest = one.length};
+    for (size_t typed = 0; typed <= kTypedMax; typed++)
+      summary.best_ranks[typed] = rank_of(one.score, one.length, typed);
+    return summary;
   }
   void add(const Summary& other) {
+    for (size_t typed = 0; typed <= kTypedMax; typed++)
+      best_ranks[typed] = std::max(best_ranks[typed], other.best_ranks[typed]);
     best_score = std::max(best_score, other.best_score);
-    best_density = std::max(best_density, other.best_density);
     shortest = std::min(shortest, other.shortest);
     longest = std::max(longest, other.longest);
   }
 
-  // Returns the lower of two upper bounds. The bound by score is exact if all scores are equal. The
-  // bound by density stays close if the high scores belong to long texts. It holds because
-  // sqrt(length) * rank_of(1, length, typed) falls with the length, from `typed` characters on.
-  double best_rank(size_t typed) const {
+  // For a longer prefix, it returns the lower of two upper bounds. The bound by score is exact if
+  // all scores are equal. The other one scales the last exact rank by what the shortest text gains,
+  // since no text gains more from further characters.
+  float best_rank(size_t typed) const {
+    if (typed <= kTypedMax) return best_ranks[typed];
     if (best_score <= 0) return rank_of(best_score, longest, typed);
-    const size_t length = std::max<size_t>({shortest, typed, 1});
-    const double by_density = rank_of(best_density * std::sqrt(static_cast<double>(length)), length,
-                                      std::max<size_t>(typed, 1));
-    return std::min(rank_of(best_score, shortest, typed), by_density);
+    constexpr double kRoundUp = 1 + 0x1p-22;  // two units in the last place of a float
+    const size_t length = std::max<size_t>(shortest, typed);
+    const double score = std::max(best_ranks[kTypedMax] * kRoundUp, 0x1p-125) *
+                         std::sqrt(static_cast<double>(1 + length - kTypedMax));
+    return std::min(rank_of(best_score, shortest, typed), rank_of(score, length, typed));
   }
 };
 
