@@ -19,8 +19,8 @@ inline constexpr BuiltInModule kBuiltInModules[] = {
 constexpr int kModuleVersion = 80800;  // they answer as those of Redis 8.8.0
 
 // Clients would take "unknown command" for a missing module.
-inline constexpr Bytes kUnsupportedModuleCommands[] = {
-    "FT.ADD", "FT.DEL",  "FT.DICTADD",    "FT.DICTDEL", "FT.DICTDUMP",
-    "FT.GET", "FT.MGET", "FT.SPELLCHECK", "FT.SYNADD"};
+inline constexpr Bytes kUnsupportedModuleCommands[] = {"FT.ADD",     "FT.DEL",        "FT.DICTADD",
+                                                       "FT.DICTDEL", "FT.DICTDUMP",   "FT.GET",
+                                                       "FT.MGET",    "FT.SPELLCHECK", "FT.SYNADD"};
 
 }  // namespace cobnut

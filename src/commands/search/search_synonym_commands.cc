@@ -10,9 +10,9 @@
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
-#include "search/text/unicode.h"
 #include "search_service/coordinator.h"
 #include "search_service/synonym_record.h"
+#include "types/string/letter_case.h"
 
 namespace cobnut {
 namespace {
@@ -42,7 +42,7 @@ Result<std::vector<search::Synonym>> read_synonyms(Args args) {
                  to_text(Synonyms::kNameBytesMax) + " bytes"};
   std::vector<search::Synonym> synonyms;
   synonyms.reserve(terms.size());
-  for (const Bytes term : terms) synonyms.push_back({std::string(group), search::lowered(term)});
+  for (const Bytes term : terms) synonyms.push_back({std::string(group), lowered(term)});
   return synonyms;
 }
 

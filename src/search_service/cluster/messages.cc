@@ -256,7 +256,7 @@ std::string encode(const NodeAnswer& answer, search::Budget& budget) {
 }
 
 std::string encode(const ProfiledAnswer& answer, search::Budget& budget) {
-  return MessageWriter(budget).message(answer);
+  return MessageWriter(budget).message(kFormat, answer);
 }
 
 NodeRequest decode_request(Bytes bytes, search::Budget& budget) {
