@@ -84,6 +84,7 @@ def test_missing_index_in_a_script(fixture: SearchFixture) -> None:
         assert [client.call("EVAL", says, 1, name, words) for name in ("i", "j", "live")] == [0, 1, 1]
     script(client, """
         EVAL_RO return(redis.call('FT.INFO','j')) 0 -> *Unknown index name: no such index*
+        FT.ALIASLIST j -> Unknown index name: index not found
         FT.INFO j -> Unknown index name""")
 
 

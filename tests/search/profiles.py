@@ -88,6 +88,8 @@ def test_explain(fixture: SearchFixture) -> None:
         FT.EXPLAIN i @tag:(@n:{a}) DIALECT 2 -> Syntax error*
         FT.EXPLAIN i @n:(red DIALECT 2 -> Syntax error*
         FT.EXPLAIN i @tag:red DIALECT 2 -> Expected a TEXT field at offset 0 near tag
+        FT.EXPLAINCLI i @tag:{a}}} DIALECT 1 -> [TAG:@tag {a}]
+        FT.EXPLAINCLI i @tag:{a}}} DIALECT 2 -> Syntax error*
         FT.EXPLAINCLI i red NEARBY -> Unknown argument*
         FT.EXPLAIN j red -> j: no such index""")
 

@@ -163,8 +163,8 @@ void list_aliases(SearchTask& task, Args args, Reply& reply) {
   search_service::make_coordinator(task)->pull_catalog();
   const IndexCatalog catalog(task.server);
   const CatalogEntry* const entry = catalog.find(args[1]);
-  if (entry == nullptr || entry->argv[0] != args[1])
-    return fail_without_index(task, args[1], err::kNoIndex);
+  if (entry == nullptr || entry->argv[0] != args[1])  // go-redis looks for the last words
+    return fail_without_index(task, args[1], std::string(err::kNoIndex) + ": index not found");
   if (!require_index(task, *entry)) return;
   reply.set(entry->aliases.size());
   for (const std::string& alias : entry->aliases) reply.bulk(alias);

@@ -284,6 +284,7 @@ QueryNode read_tags(TokenReader& in, const Token& name) {
     tags.push_back(read_tag(in, field ? *field : kAbsent));
   } while (in.accept("|"));
   in.expect("}");
+  while (in.is_first_dialect() && in.peek().is("}")) in.take();  // as in Redis
   return field ? *in.join(Kind::kOr, std::move(tags)) : in.make(Kind::kNothing);
 }
 
