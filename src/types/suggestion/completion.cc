@@ -101,7 +101,7 @@ float Matches::adjusted(double rank, Kind kind) {
   return static_cast<float>(rank);
 }
 
-std::vector<Completion> Matches::best(size_t count) const {
+std::vector<RankedSuggestion> Matches::best(size_t count) const {
   std::priority_queue<Candidate> queue;
   const auto offer = [&](const Subtree& tree, size_t position, const Range& range) {
     if (position < range.end && position + tree.count > range.begin)
@@ -109,7 +109,7 @@ std::vector<Completion> Matches::best(size_t count) const {
   };
   for (const Range& range : ranges_) offer(dictionary_.root(), 0, range);
 
-  std::vector<Completion> found;
+  std::vector<RankedSuggestion> found;
   while (found.size() < count && !queue.empty()) {
     const Candidate top = queue.top();
     queue.pop();

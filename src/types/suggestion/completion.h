@@ -25,7 +25,7 @@ constexpr size_t kCorrectionsMax = 4096;
 // A longer prefix must match without a typo, because each lookup compares all of it.
 constexpr size_t kFuzzyPrefixBytesMax = 256;
 
-struct Completion {
+struct RankedSuggestion {
   const Suggestion* suggestion;
   float rank;
 };
@@ -37,7 +37,7 @@ class Matches {
   Matches(const Dictionary& dictionary, Bytes prefix, bool is_fuzzy);
 
   size_t size() const;
-  std::vector<Completion> best(size_t count) const;  // The best completion comes first.
+  std::vector<RankedSuggestion> best(size_t count) const;  // The best completion comes first.
 
  private:
   enum class Kind { kExact, kPrefix, kTypo };

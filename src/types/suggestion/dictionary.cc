@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kMergedSlotsMax = kNodeSlots * 2 / 3;
 
 template <typename Slot>
-void insert_slot(Node<Slot>& node, size_t index, const Slot& slot) {
+void insert_slot(DictionaryNode<Slot>& node, size_t index, const Slot& slot) {
   ASSERT_OP(node.size, <, kNodeSlots);
   Slot* const slots = node.slots.data();
   std::copy_backward(slots + index, slots + node.size, slots + node.size + 1);
@@ -24,7 +24,7 @@ void insert_slot(Node<Slot>& node, size_t index, const Slot& slot) {
 }
 
 template <typename Slot>
-void erase_slot(Node<Slot>& node, size_t index) {
+void erase_slot(DictionaryNode<Slot>& node, size_t index) {
   Slot* const slots = node.slots.data();
   std::copy(slots + index + 1, slots + node.size, slots + index);
   node.size--;
@@ -32,7 +32,7 @@ void erase_slot(Node<Slot>& node, size_t index) {
 
 // Moves the slots from `first` on to the end of another node.
 template <typename Slot>
-void move_slots(Node<Slot>& from, size_t first, Node<Slot>& to) {
+void move_slots(DictionaryNode<Slot>& from, size_t first, DictionaryNode<Slot>& to) {
   std::ranges::copy(from.used().subspan(first), to.slots.data() + to.size);
   to.size += from.size - first;
   from.size = first;
@@ -247,7 +247,7 @@ void Dictionary::rebalance(Branch& parent, size_t index, bool appends) {
 template <typename Slot>
 void Dictionary::rebalance_as(Branch& parent, size_t index, bool appends) {
   const auto node = [&](size_t i) -> auto& {
-    return *static_cast<Node<Slot>*>(parent.slots[i].node);
+    return *static_cast<DictionaryNode<Slot>*>(parent.slots[i].node);
   };
   const auto remove = [&](size_t i) {
     destroy_node(node(i));
@@ -270,12 +270,12 @@ void Dictionary::rebalance_as(Branch& parent, size_t index, bool appends) {
 }
 
 template <typename Slot>
-Node<Slot>* Dictionary::make_node() {
-  return new (allocate(sizeof(Node<Slot>))) Node<Slot>;
+DictionaryNode<Slot>* Dictionary::make_node() {
+  return new (allocate(sizeof(DictionaryNode<Slot>))) DictionaryNode<Slot>;
 }
 
 template <typename Slot>
-void Dictionary::destroy_node(Node<Slot>& node) {
+void Dictionary::destroy_node(DictionaryNode<Slot>& node) {
   release(reinterpret_cast<char*>(&node), sizeof node);
 }
 

@@ -27,7 +27,7 @@ namespace cobnut::suggestion {
 constexpr size_t kNodeSlots = 31;
 
 template <typename Slot>
-struct Node {
+struct DictionaryNode {
   size_t size = 0;
   std::array<Slot, kNodeSlots> slots;
 
@@ -35,8 +35,8 @@ struct Node {
 };
 
 struct Subtree;
-using Leaf = Node<Suggestion*>;
-using Branch = Node<Subtree>;
+using Leaf = DictionaryNode<Suggestion*>;
+using Branch = DictionaryNode<Subtree>;
 
 struct Subtree {
   void* node = nullptr;
@@ -91,9 +91,9 @@ class Dictionary final : public Collection {
   template <typename Slot>
   void rebalance_as(Branch& parent, size_t index, bool appends);
   template <typename Slot>
-  Node<Slot>* make_node();
+  DictionaryNode<Slot>* make_node();
   template <typename Slot>
-  void destroy_node(Node<Slot>& node);
+  void destroy_node(DictionaryNode<Slot>& node);
 
   Subtree root_;
 };
