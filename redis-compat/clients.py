@@ -1,9 +1,11 @@
 """Real clients, and programs that use them, against a server: each script prints `ok NAME` or `not ok NAME: why`."""
 
-import collections
 import os
+import re
 import subprocess
 import time
+from collections.abc import Mapping, Sequence
+from typing import Optional
 
 import suite
 from tests.harness.certificates import Authority
@@ -55,42 +57,52 @@ def compile_hiredis(folder: str) -> None:
                    cwd=folder, check=True)
 
 
-def outcome_of(name, binary, folder):
+def run_program(outcome: suite.Outcome, words: Sequence[str], folder: str,
+                variables: Optional[Mapping[str, str]] = None) -> tuple[int, str]:
+    """Returns its exit status and its output. The outcome gets the time, and tells if the program took too long."""
+    started = time.monotonic()
+    run = subprocess.Popen(
+        words,
+        cwd=folder,
+        env={**os.environ, **(variables or {})},
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        start_new_session=True,  # a group of its own: workers that it started end with it
+        text=True,
+        errors="replace",
+    )
+    try:
+        output, _ = run.communicate(timeout=CLIENT_SECONDS_MAX)
+    except subprocess.TimeoutExpired as timeout:
+        outcome.ended_early = f"longer than {CLIENT_SECONDS_MAX} s"
+        output = (timeout.output or b"").decode(errors="replace")
+    finally:
+        suite.end_group(run)
+        outcome.seconds += time.monotonic() - started
+    return run.returncode, output
+
+
+def note_tests(outcome: suite.Outcome, status: int, output: str, prefix: str = "") -> None:
+    """Adds the tests of one run of a script. Their names get the prefix."""
+    passed = re.findall(r"(?m)^ok (.*)", output)
+    failed = [text.partition(": ") for text in re.findall(r"(?m)^not ok (.*)", output)]
+    outcome.passed.update(prefix + test for test in passed)
+    outcome.failed.update((prefix + test, why) for test, _, why in failed)
+    if not failed and (status != 0 or not passed):
+        outcome.ended_early = outcome.ended_early or f"{prefix}status {status}: {output[-1000:]}"
+
+
+def outcome_of(name: str, binary: str, folder: str) -> suite.Outcome:
     """The tests that a client passes against a fresh server, and what was wrong with the others."""
     outcome = suite.Outcome(name)
-    started = time.monotonic()
     has_tls = name.startswith("tls-")
     server = (SecuredServer if has_tls else suite.TestedServer)(binary)
     if name in THREADS and server.is_cobnut:
         server.flags += ["--threads", str(THREADS[name])]
     with server:
         server.await_listening()
-        more = [server.authority.folder] if has_tls else []
-        run = subprocess.Popen(
-            [*SCRIPTS[name], str(server.port), *more, *LAST_WORDS.get(name, [])],
-            cwd=folder,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            start_new_session=True,  # a group of its own: workers that it started end with it
-            text=True,
-            errors="replace",
-        )
-        try:
-            output, _ = run.communicate(timeout=CLIENT_SECONDS_MAX)
-        except subprocess.TimeoutExpired:
-            outcome.ended_early = f"longer than {CLIENT_SECONDS_MAX} s"
-            return outcome
-        finally:
-            suite.end_group(run)
-            outcome.seconds = time.monotonic() - started
-    outcome.passed = collections.Counter()
-    for line in output.splitlines():
-        if line.startswith("ok "):
-            outcome.passed[line[3:]] += 1
-        elif line.startswith("not ok "):
-            test, _, why = line[7:].partition(": ")
-            outcome.failed[test] = why
-    if not outcome.passed and not outcome.failed:
-        outcome.ended_early = f"status {run.returncode}: {output[-1000:]}"
+        more = [server.authority.folder] if isinstance(server, SecuredServer) else []
+        words = [*SCRIPTS[name], str(server.port), *more, *LAST_WORDS.get(name, [])]
+        note_tests(outcome, *run_program(outcome, words, folder))
     return outcome

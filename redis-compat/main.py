@@ -9,6 +9,9 @@ that list pass. The exit status is 1 when a test that RESULTS.md counts as passe
 or when a unit ends early in external mode; --update writes RESULTS.md again (the rows of what ran).
 --binary valkey tests the reference server itself.
 
+`--units pinned` names the CLIENTS of pinned_clients.py, and `--units examples` the manual's programs. Each runs
+only if the machine has its toolchain.
+
 The SUITES of module_suites.py test JSON, Bloom filters and search; `--units modules` names them all. Each runs
 only if --clones has a clone of its repository. RESULTS.md must give a reason for each test that fails.
 
@@ -25,12 +28,13 @@ when a test fails only with TLS.
 """
 
 import argparse
+import collections
 import fcntl
 import os
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from typing import List
+from typing import List, Tuple
 
 import clients
 import cluster_suite
@@ -38,15 +42,18 @@ import failover_suite
 import library_suites
 import module_results
 import module_suites
+import pinned_clients
 import spawn_suite
 import suite
 import table
 import tls_suite
-from tests.harness import ROOT, libraries
+from tests.harness import ROOT, libraries, toolchains
 from tests.harness.programs import fetched
 
 FOLDER = os.path.join(ROOT, "build", "compat")
-GROUPS = {"modules": list(module_suites.SUITES), "libraries": list(library_suites.SUITES)}  # of --units
+# Each of these words of --units stands for several units.
+GROUPS = {"modules": list(module_suites.SUITES), "libraries": list(library_suites.SUITES),
+          "pinned": list(pinned_clients.CLIENTS), "examples": list(pinned_clients.EXAMPLES)}
 
 
 class Progress:
@@ -91,9 +98,9 @@ def keep_failures(tests: suite.Suite, outcome: suite.Outcome) -> None:
             file.write(f"outside of any test: {text}\n\n")
 
 
-def run_client(name, binary, folder):
+def run_client(outcome_of, name, *arguments):
     progress = Progress(name)
-    outcome = clients.outcome_of(name, binary, folder)
+    outcome = outcome_of(name, *arguments)
     progress.done(outcome)
     for test, why in outcome.failed.items():
         print(f"  {test}: {why}")
@@ -109,9 +116,25 @@ def run_clients(names: List[str], binary: str, server: str) -> List[table.Row]:
         clients.compile_hiredis(folder)
     rows = []
     for name in names:
-        expected = run_client(name, server, folder)
-        rows.append(table.row_of(name, run_client(name, binary, folder).passed, expected.passed))
+        expected = run_client(clients.outcome_of, name, server, folder)
+        rows.append(table.row_of(name, run_client(clients.outcome_of, name, binary, folder).passed, expected.passed))
     return rows
+
+
+def run_pinned(names: List[str], binary: str, options: argparse.Namespace) -> Tuple[List[table.Row], List[str]]:
+    """Their rows, and what fails the run. All their tests count, because the reference server lacks some features."""
+    rows, faults = [], []
+    for name in names:
+        if lacking := toolchains.lacking(pinned_clients.UNITS[name].language):
+            print(f"{name} ... NOT RUN: it needs {lacking}")
+            faults += [f"not run: {name}"] if options.units else []
+            continue
+        outcome = run_client(pinned_clients.outcome_of, name, binary)
+        if outcome.ended_early:
+            faults.append(f"ended early: {name}")
+        else:
+            rows.append(table.row_of(name, outcome.passed, outcome.passed + collections.Counter(list(outcome.failed))))
+    return rows, faults
 
 
 def run_modules(tests: suite.Suite, names: List[str], options: argparse.Namespace) -> List[str]:
@@ -280,8 +303,8 @@ def main():
     tests.compresses, tests.compresses_all = options.compression, options.compress_all
     reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)
     own = list(reference)
-    if options.mode == "external" and not options.cluster_mode:  # these need one plain server that we start
-        own += [*clients.SCRIPTS, *module_suites.SUITES]
+    if options.mode == "external" and not options.cluster_mode:  # these need servers that we start
+        own += [*clients.SCRIPTS, *pinned_clients.UNITS, *module_suites.SUITES]
     if options.mode == "spawn":
         spawned = table.read_reference(table.SPAWN_REFERENCE)
         reference.update(spawned)
@@ -306,10 +329,12 @@ def main():
     outcomes = outcomes_of(tests, options, units)
     rows = [table.row_of(outcome.unit, outcome.passed, reference[outcome.unit]) for outcome in outcomes]
     rows += run_clients([name for name in clients.SCRIPTS if name in wanted], tests.program, server)
+    pinned_rows, faults = run_pinned([name for name in pinned_clients.UNITS if name in wanted], tests.program, options)
+    rows += pinned_rows
 
     if rows:
         print(f"\n{table.closing_table(rows)}\n")
-    faults = run_modules(tests, [name for name in module_suites.SUITES if name in wanted], options)
+    faults += run_modules(tests, [name for name in module_suites.SUITES if name in wanted], options)
     print(f"\nWhat each test said: {tests.folder}/logs/UNIT.failed")
     known = table.read_results(options.mode)
     lost = lost_since_results(rows, known)

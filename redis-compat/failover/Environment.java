@@ -7,6 +7,7 @@ class Environment {
     static final String KEY = System.getenv("KEY");
     static final String MASTER_NAME = System.getenv("MASTER_NAME");
     static final String PASSWORD = System.getenv("PASSWORD");
+    static final long PAUSE_MS = Long.parseLong(System.getenv("PAUSE_MS"));
     static final boolean RETRIES = !System.getenv("RETRIES").isEmpty();
 
     static void keepWriting(Consumer<String> write) throws InterruptedException {
@@ -17,7 +18,7 @@ class Environment {
             } catch (RuntimeException error) {
                 System.out.println("failed " + number + " " + error);
             }
-            Thread.sleep(Long.parseLong(System.getenv("PAUSE_MS")));
+            Thread.sleep(PAUSE_MS);
         }
     }
 }

@@ -17,3 +17,8 @@ def blocks(text: str) -> list[str]:
     """The indented code blocks, without their indentation. An empty line ends a block."""
     assert not re.search(r"(?m)^ *(```|~~~)", text), "a fenced block would go untested: indent it"
     return [textwrap.dedent(block) for block in re.findall(r"(?m)(?:^    .*\n)+", text + "\n")]
+
+
+def listings(text: str) -> list[str]:
+    """Like `blocks`, but only prose ends a listing. So a program keeps its empty lines."""
+    return [textwrap.dedent(listing) for listing in re.findall(r"(?m)^    .*\n(?:\n*    .*\n)*", text + "\n")]

@@ -39,6 +39,7 @@ class Application:
                             "DONE_FILE": str(self.done_file)}
         self.acknowledged: dict[int, float] = {}  # the time of each acknowledgement, by the write's number
         self.failed: dict[int, str] = {}
+        self.violations: list[str] = []  # the invariants that the program has found broken
         self.is_writing = True
         self.worker_exits = 0
         self.worker: subprocess.Popen[bytes] | None = None
@@ -60,6 +61,8 @@ class Application:
                     self.acknowledged[int(found[1])] = time.monotonic()
                 elif found := re.match(r"failed (\d+) (.*)", line):
                     self.failed[int(found[1])] = found[2]
+                elif found := re.match(r"violated (.*)", line):
+                    self.violations.append(found[1])
 
     def start_worker(self) -> None:
         if words := [word.format(key=self.key) for word in self.program.worker]:

@@ -2,8 +2,9 @@
 
 All chosen programs write at once, each through sentinel-port and through master-port. One that has a setting for
 retries runs with and without it. After each change of the master, all must write again while the old master is down.
-A scenario prints a table. It fails if an acknowledged write or job is lost, or if a rolling restart applies a
-library's write twice. The first run installs the programs' packages into build/compat/applications.
+A scenario prints a table. It fails if an acknowledged write or job is lost, if a rolling restart applies a
+library's write twice, or if a lock or a limiter breaks its promise.
+The first run installs the programs' packages into build/compat/applications.
 """
 from __future__ import annotations
 
@@ -14,14 +15,14 @@ import time
 from collections.abc import Callable
 from unittest import SkipTest
 
-from tests.harness import Case, Runner, Suite, within
+from tests.harness import Case, Runner, Suite, toolchains, within
 from tests.harness.failover_group import Member
 from tests.harness.marks import long
 from tests.harness.runner import named, positive
 
 from .application import Application, Result
 from .deployments import Control, Deployment
-from .programs import LIBRARIES, QUEUES, Program, install
+from .programs import LIBRARIES, LOCKS, QUEUES, SOURCES, Program
 
 KILL_TIMEOUT_MS = 1500
 RESTART_TIMEOUT_MS = 15_000  # a busy machine must not add an unplanned failover
@@ -135,6 +136,17 @@ def libraries_restarts(group: Deployment, options: argparse.Namespace) -> None:
 
 
 @long
+def locks_kills(group: Deployment, options: argparse.Namespace) -> None:
+    """Redisson's locks have one holder, and its limiters grant no more than their rate, though masters are killed"""
+    trial = Trial(group, options, LOCKS, KILL_TIMEOUT_MS)
+    trial.kill_masters()
+    results = trial.finish()
+    violations = [f"{application.key}: {text}" for application in trial.applications for text in application.violations]
+    assert not violations, "\n".join(violations)
+    check(results, "lost")
+
+
+@long
 def queues_kills(group: Deployment, options: argparse.Namespace) -> None:
     """job queues run each acknowledged job, though masters are killed"""
     trial = Trial(group, options, QUEUES, KILL_TIMEOUT_MS)
@@ -150,12 +162,12 @@ def queues_restarts(group: Deployment, options: argparse.Namespace) -> None:
     check(trial.finish(), "lost")  # a job runs again if its worker could not report the end
 
 
-SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, queues_kills, queues_restarts]),
+SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, locks_kills, queues_kills, queues_restarts]),
               packages="applications")
 
 
 def main() -> int:
-    programs = LIBRARIES | QUEUES
+    programs = LIBRARIES | LOCKS | QUEUES
     runner = Runner(SUITE)
     for option, choices in (("--programs", list(programs)), ("--routes", Deployment.routes),
                             ("--settings", ["defaults", "retries"])):
@@ -167,6 +179,7 @@ def main() -> int:
     runner.add_argument("--control", metavar="PATH",
                         help="runs this valkey-server 9 with its Sentinels, in place of Cobnut")
     options = runner.parse()
-    install({programs[name].language for name in options.programs})
+    for language in sorted({programs[name].language for name in options.programs}):
+        toolchains.install(language, SOURCES)
     make_fixture = functools.partial(*(Control, options.control) if options.control else (Deployment, options.binary))
     return runner.run([Case(name, scenario, make_fixture, [options]) for name, scenario in runner.chosen().items()])
