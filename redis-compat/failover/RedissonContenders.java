@@ -5,6 +5,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.redisson.api.RFencedLock;
 import org.redisson.api.RLock;
 import org.redisson.api.RateType;
@@ -21,7 +22,7 @@ import org.redisson.client.codec.StringCodec;
  */
 class RedissonContenders extends Environment {
     static final int CLIENTS = 2;
-    static final int THREADS_PER_CLIENT = 3;
+    static final int THREADS = 6;
     static final long WAIT_SECONDS = 5;
     static final long BUDGET = 1_000_000;  // permits for a day, which no run uses up
     static final int WINDOW_PERMITS = 20;
@@ -133,14 +134,13 @@ class RedissonContenders extends Environment {
         }).start();
     }
 
+    /** The first write lets the kills begin, so all clients connect before it. */
     public static void main(String[] arguments) {
-        for (int number = 0; number < CLIENTS; number++) {
-            var client = RedissonWriter.connect();
-            client.getRateLimiter(KEY + ":budget").trySetRate(RateType.OVERALL, BUDGET, Duration.ofDays(1));
-            client.getRateLimiter(KEY + ":window").trySetRate(RateType.OVERALL, WINDOW_PERMITS, WINDOW);
-            for (int thread = 0; thread < THREADS_PER_CLIENT; thread++) {
-                startContender(client);
-            }
+        List<RedissonClient> clients = Stream.generate(RedissonWriter::connect).limit(CLIENTS).toList();
+        clients.get(0).getRateLimiter(KEY + ":budget").trySetRate(RateType.OVERALL, BUDGET, Duration.ofDays(1));
+        clients.get(0).getRateLimiter(KEY + ":window").trySetRate(RateType.OVERALL, WINDOW_PERMITS, WINDOW);
+        for (int thread = 0; thread < THREADS; thread++) {
+            startContender(clients.get(thread % CLIENTS));
         }
     }
 }

@@ -33,7 +33,7 @@ class Tool(NamedTuple):
         if not shutil.which(self.asks_version[0]):
             return False
         run = subprocess.run(self.asks_version, capture_output=True, text=True, check=False)
-        found = re.search(r"\d+(\.\d+)*", run.stdout)
+        found = re.search(r"(?<!\[)\d+(\.\d+)*", run.stdout)  # Maven begins with an escape sequence.
         return bool(run.returncode == 0 and found and numbers_of(found[0]) >= numbers_of(self.oldest))
 
 

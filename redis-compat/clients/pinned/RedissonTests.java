@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.redisson.Redisson;
 import org.redisson.api.BatchOptions;
@@ -195,11 +196,13 @@ class RedissonTests extends Testing {
         }
     }
 
-    void hasIndex() {
+    /** The library's hasIndex runs a script, and in a cluster a script cannot use an index. */
+    void findIndex() {
         var search = first.getSearch();
-        equal(search.hasIndex("nuts"), false);
+        Predicate<String> exists = IS_CLUSTER ? name -> search.getIndexes().contains(name) : search::hasIndex;
+        equal(exists.test("nuts"), false);
         search.createIndex("nuts", IndexOptions.defaults().prefix(List.of("nut:")), FieldIndex.text("name"));
-        equal(search.hasIndex("nuts"), true);
+        equal(exists.test("nuts"), true);
     }
 
     void fieldListeners() throws Exception {
@@ -245,7 +248,7 @@ class RedissonTests extends Testing {
                                 ExecutionMode.IN_MEMORY_ATOMIC)) {
             test("skipResult in " + mode, () -> batchWithoutResults(mode));
         }
-        test("hasIndex", this::hasIndex);
+        test(IS_CLUSTER ? "getIndexes" : "hasIndex", this::findIndex);
         test("listeners on fields", this::fieldListeners);
         test("local cached map", this::localCachedMap);
     }
