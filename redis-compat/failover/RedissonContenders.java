@@ -89,7 +89,11 @@ class RedissonContenders extends Environment {
     /** A failed attempt may have taken the lock, so the thread can hold it more than once. */
     static Void release(RLock lock) {
         while (lock.isHeldByCurrentThread()) {
-            lock.unlock();
+            try {
+                lock.unlock();
+            } catch (IllegalMonitorStateException error) {
+                check(false, "a holder can unlock", error);
+            }
         }
         return null;
     }
