@@ -278,7 +278,8 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 
 # Each entry is a suite with its scenarios. The last ones are about the behaviour of one release.
 UPGRADES = "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" "maps origin_at_replicas" \
-  "search aggregations_beside_previous_release profile_beside_previous_release" \
+  "search aggregations_beside_previous_release profile_beside_previous_release synonyms_and_old_replica \
+  search_box_and_old_master" "types suggestions_old_release suggestions_old_target" \
   "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql \
   $(if $(filter 0.4.0,$(VERSION)),deleted_row_released_sqlite,released_log_sqlite released_dump_sqlite released_fence_sqlite \
   released_fence_postgres released_fence_mysql half_upgraded_related_postgres half_upgraded_related_mysql)"

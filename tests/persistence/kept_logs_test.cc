@@ -157,7 +157,7 @@ constexpr Expectation kExpectations[] = {
      "[[name, group, consumers, 2, pending, 1, last-delivered-id, 2-1, entries-read, nil, lag, "
      "nil, ], ]"},
     {"xinfo stream stream",
-     "[length, 2, radix-tree-keys, 1, radix-tree-nodes, 1, last-generated-id, 4-1, "
+     "[length, 2, radix-tree-keys, 1, radix-tree-nodes, 2, last-generated-id, 4-1, "
      "max-deleted-entry-id, 3-1, entries-added, 4, recorded-first-entry-id, 2-1, groups, 1, "
      "first-entry, [2-1, [f, w, g, x, ], ], last-entry, [4-1, [f, z, ], ], ]"},
     {"mget m1 m2 s1 last", "[1, 2, a, file, ]"},
@@ -207,15 +207,19 @@ constexpr Expectation kExtendedExpectations[] = {
     {"xadd y idmp p a * f v", "9000000000000-2"},
     {"xpending x g - + 9", "[[9000000000000-1, , -1, 0, ], [9000000000000-2, , -1, 3, ], ]"}};
 
-// From format 7 on, another one has suggestions.
-constexpr const char* kSuggestions[] = {"select 8", "ft.sugadd words Hello 2 payload greeting",
-                                        "ft.sugadd words hero 1", "select 0"};
-constexpr const char* kSuggestionChanges[] = {"select 8", "ft.sugadd words Hello 4 incr",
-                                              "ft.sugdel words hero", "ft.sugadd names Ada 1"};
+// From format 7 on, another one has suggestions, and an index has synonyms.
+constexpr const char* kSuggestions[] = {
+    "select 8", "ft.sugadd words Hello 2 payload greeting",   "ft.sugadd words hero 1",
+    "select 0", "ft.create nuts prefix 1 nut: schema t text", "ft.synupdate nuts g hazel"};
+constexpr const char* kSuggestionChanges[] = {
+    "select 8", "ft.sugadd words Hello 4 incr", "ft.sugdel words hero", "ft.sugadd names Ada 1",
+    "select 0", "ft.synupdate nuts g filbert"};
 constexpr Expectation kSuggestionExpectations[] = {
     {"select 8", "OK"},
     {"ft.sugget words he withscores withpayloads", "[Hello, 3, greeting, ]"},
-    {"ft.sugget names a", "[Ada, ]"}};
+    {"ft.sugget names a", "[Ada, ]"},
+    {"select 0", "OK"},
+    {"ft.syndump nuts", "[filbert, [g, ], hazel, [g, ], ]"}};
 
 void check_expectations(Connection& client, std::span<const Expectation> expectations) {
   for (const Expectation& expectation : expectations) {

@@ -74,7 +74,7 @@ def test_aggregations_beside_previous_release(fixture: SearchFixture) -> None:
 def test_sum_without_numbers(fixture: SearchFixture) -> None:
     """a group without numbers has no sum, and a master without numbers does not spoil that of the others"""
     nodes = with_index(fixture, 2)
-    amounts = {"absent": ["other", 1], "words": ["x", "many"], "zero": ["x", 0], "sparse": ["other", 1]}
+    amounts = {"absent": ("other", "1"), "words": ("x", "many"), "zero": ("x", "0"), "sparse": ("other", "1")}
     write(nodes[0], [("HSET", f"d:{tag}{n}", "tag", tag, *fields) for tag, fields in amounts.items() for n in range(8)])
     write(nodes[0], [("HSET", "d:sparse0", "x", 5)])
     for node in nodes:

@@ -197,7 +197,8 @@ def test_profile_forms(fixture: SearchFixture) -> None:
     client.call("HELLO", 3)
     reply = dict(client.call("FT.PROFILE", "i", "SEARCH", "QUERY", "red"))
     assert reply[b"Results"] == client.call("FT.SEARCH", "i", "red")
-    shard, = map(dict, dict(reply[b"Profile"])[b"Shards"])
+    profile = dict(reply[b"Profile"])
+    shard, = (dict(pairs) for pairs in profile[b"Shards"])
     assert isinstance(shard[b"Total profile time"], float) and dict(shard[b"Iterators profile"])[b"Matches"] == 20
     client.ok("CLIENT SETINFO LIB-NAME GlidePy")
     results, times = client.call("FT.PROFILE", "i", "SEARCH", "QUERY", "item7", "NOCONTENT")

@@ -76,4 +76,5 @@ def test_target_with_older_replica(fixture: ModuleFixture) -> None:
 def test_old_release_as_target(fixture: ModuleFixture) -> None:
     """a migration of documents and filters to --old-binary fails, and the source keeps the keys"""
     fixture.programs = [fixture.binary, fixture.old_release()]
-    check_keys_stay(fixture, *fixture.cluster([NO_MAPS] * 2))
+    source, target = fixture.cluster([NO_MAPS] * 2)
+    check_keys_stay(fixture, source, target)

@@ -1,5 +1,6 @@
 """The notification classes of Redis 8.8: subkeys, overwritten values and changed types."""
 import random
+from collections.abc import Sequence
 from itertools import zip_longest
 from unittest import SkipTest
 
@@ -32,7 +33,7 @@ class Listener:
         """The channels and messages since the last call."""
         self.client.call("PUBLISH", "mark", self.mark)
         messages = iter(lambda: tuple(self.subscriber.read()[2:]), (b"mark", self.mark))
-        return [message for message in messages if message[0] != b"mark"]
+        return [(channel, message) for channel, message in messages if channel != b"mark"]
 
     def after(self, *requests: str) -> list[str]:
         for line in requests:
@@ -41,7 +42,8 @@ class Listener:
 
 
 def random_request(rng: random.Random, forms: str, payload: bytes) -> list[object]:
-    choices = {"K": KEYS, "F": FIELDS, "T": TIMES, "C": ["NX", "XX", "GT", "LT"], "P": [payload]}
+    choices: dict[str, Sequence[object]] = {"K": KEYS, "F": FIELDS, "T": TIMES, "C": ["NX", "XX", "GT", "LT"],
+                                            "P": [payload]}
     return [rng.choice(choices.get(word, [word])) for word in rng.choice(forms.replace("\n", "|").split("|")).split()]
 
 

@@ -102,7 +102,7 @@ def assert_scripts_ran(server: Server) -> None:
 def moves_of_redis_810(fixture: PeerFixture) -> None:
     """A replica applies LMOVEM, and keeps its result over a restart."""
     replica, send = fixture.replica_of_script("--appendonly yes")
-    send([line.split() for line in (
+    send([[*line.split()] for line in (
         "RPUSH a 1 2 3 4 5 6", "LMOVEM a b LEFT LEFT EXACTLY 2 OBO", "MULTI", "LMOVEM a c RIGHT RIGHT COUNT 3 BULK",
         "LMOVEM c c LEFT LEFT COUNT 3 OBO", "EXEC", "BLMOVEM a b LEFT RIGHT 0", "BLMOVEM a b LEFT RIGHT 0")])
     assert_failures(replica, 0)
