@@ -132,6 +132,7 @@ void Replicator::after_poll() {
     offset_.store(sender_.offset());
   }
   if (updates_in_each_turn()) update_copy();
+  if (link_ != nullptr) link_->tell_of_disk();
 }
 
 // What a master's turn does for new changes, on the thread that has made them
@@ -255,7 +256,8 @@ void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,
 
 void Replicator::disk_moved() {
   const bool sends = server_.aof.gates_replies.load() && server_.replication.has_replicas.load();
-  if (sends || (backup_hooks_ != nullptr && backup_hooks_->is_ruled())) update_soon();
+  const bool is_ruled = backup_hooks_ != nullptr && backup_hooks_->is_ruled();
+  if (sends || is_ruled || server_.replication.is_replica.load()) update_soon();
 }
 
 class Replicator::ReplicatedPublish final : public Message {

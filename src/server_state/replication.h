@@ -141,7 +141,7 @@ class Replication {
   virtual void send(std::vector<std::string> argv) = 0;
 
   // The AOF has more on disk. With appendfsync always, replicas get only that, and a backup
-  // acknowledges only that.
+  // acknowledges only that. Any replica may have to tell its master.
   virtual void disk_moved() = 0;
   // The SocketWatch of this loop reports a replica's socket. REQUIRES: no shard is held.
   virtual void read_acks() = 0;

@@ -456,7 +456,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   follows_ = true;
   needs_full_sync_ = false;
   log_marks_.clear();
-  on_disk_ = 0;
+  on_disk_ = awaited_on_disk_ = 0;
   note_log();
   begin_reports();
   if (stage_ != Stage::kLoading) return;  // the link broke meanwhile
@@ -492,6 +492,12 @@ void MasterLink::send_ack(int64_t offset) {
   if (reported_.kept >= 0) argv.insert(argv.end(), {"KEPT", kept});
   if (!reported_.token.empty()) argv.insert(argv.end(), {"TOKEN", reported_.token});
   socket_->send(encode_request(argv));
+}
+
+void MasterLink::tell_of_disk() {
+  const int64_t told = on_disk_;
+  if (stage_ == Stage::kStream && told < awaited_on_disk_ && offset_on_disk() > told)
+    send_ack(home_.applier().offset());
 }
 
 void MasterLink::begin_reports() {
@@ -544,7 +550,10 @@ void MasterLink::applied() {
   }
   note_log();
   if (BackupHooks* const hooks = home_.backup_hooks()) hooks->applied(home_.applier().offset());
-  if (stage_ == Stage::kStream && asked_at_ >= 0) send_ack(std::exchange(asked_at_, -1));
+  if (stage_ == Stage::kStream && asked_at_ >= 0) {
+    awaited_on_disk_ = asked_at_;
+    send_ack(std::exchange(asked_at_, -1));
+  }
   if (!successor_.empty() && !master_.id.empty() &&
       std::exchange(successor_, "") == home_.node_id())
     home_.take_over();

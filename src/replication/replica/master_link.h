@@ -87,6 +87,8 @@ class MasterLink final : private PeerSocket::Owner {
   // Handles timeouts, reconnects and periodic ACKs. Call it ten times a second.
   void tick(int64_t now_ms);
   void applied();  // call it when the applier has finished a part of the stream
+  // Acknowledges again when what the master has last asked for has reached the disk, for WAITAOF.
+  void tell_of_disk();
   void loaded(SnapshotLoader::Outcome outcome, const std::string& why);
 
   // Disconnects or reconnects according to BackupHooks::may_follow(), and sends an ACK if the
@@ -187,6 +189,7 @@ class MasterLink final : private PeerSocket::Owner {
   static constexpr size_t kLogMarksMax = 1024;
   std::deque<LogMark> log_marks_;
   int64_t on_disk_ = 0;  // replication offset up to which the AOF is on disk, or 0 if unknown
+  int64_t awaited_on_disk_ = 0;  // the last offset that the master has asked for
   CopyReport reported_;
   bool is_gated_ = false;        // whether BackupHooks::may_follow() forbids connecting
   bool waits_for_disk_ = false;  // whether the warning about the unwritable AOF has been logged
