@@ -181,6 +181,25 @@ def test_synonyms_in_a_cluster(fixture: SearchFixture) -> None:
               and len(fields_of(reply)) == 30)
 
 
+def test_synonyms_beside_other_changes(fixture: SearchFixture) -> None:
+    """more synonyms at one master undo neither an alias nor a drop that another master takes at the same time"""
+    nodes = fixture.cluster([NO_MAPS] * 2)
+    one, other = map(fixture.connect, nodes)
+
+    def race(change: str, term: str) -> None:
+        one.send_requests([change.split()])
+        other.call("FT.SYNUPDATE", "i", "group", term)
+        if one.read() != b"OK":
+            until("the change is taken", lambda: one.call(*change.split()) == b"OK")
+
+    for lap in range(8):
+        one.ok(CREATE, UPDATE)
+        race(f"FT.ALIASADD alias{lap} i", "first")
+        assert other.call("FT.ALIASLIST", "i") == [f"alias{lap}".encode()]
+        race("FT.DROPINDEX i", "second")
+        assert other.call("FT._LIST") == []
+
+
 @long
 def test_synonyms_and_old_replica(fixture: SearchFixture) -> None:
     """an --old-binary without synonyms keeps them off its master, cannot sync, refuses the log, and reads a dump"""

@@ -54,6 +54,8 @@ const CatalogEntry* readable_entry(SearchTask& task, const IndexCatalog& catalog
   return definition && task.require(*definition, acl::kReads) ? entry : nullptr;
 }
 
+// Only the first synonyms give the entry a new version. Nodes unite the later ones, so these need
+// none, and cannot outrank a drop or an alias that another master takes at the same time.
 void add_synonyms(SearchTask& task, IndexCatalog& catalog, CatalogEntry entry,
                   std::vector<search::Synonym> synonyms) {
   SynonymRecord record =
@@ -63,7 +65,9 @@ void add_synonyms(SearchTask& task, IndexCatalog& catalog, CatalogEntry entry,
   if (record.synonyms.size() == count_before) return;
   if (record.synonyms.size() > Synonyms::kTermsMax) return task.fail(too_many_synonyms());
   entry.synonyms = record.encode();
-  task.put_entry(catalog, std::move(entry));
+  if (count_before == 0) return task.put_entry(catalog, std::move(entry));
+  const std::string name = entry.argv[0];
+  task.check(catalog.put(name, std::move(entry)));
 }
 
 void update_synonyms(SearchTask& task, Args args, Reply& reply) {

@@ -102,6 +102,7 @@ class SnippetPlan {
   // Only as an array can a JSON string be told from the text of a JSON array.
   bool add_load(LoadItem& load) {
     const Field* const field = definition_.find(load.source);
+    if (field != nullptr && field->type != FieldType::kText) return names_.insert(load.name), false;
     SnippetColumn* const column =
         add_column(field != nullptr ? field->identifier : load.source, load.name);
     if (column != nullptr && definition_.on == KeyType::kJson) {

@@ -144,6 +144,8 @@ TEST_CASE("snippets: the choice of fields") {
   CHECK_EQ(hash.ask("nut HIGHLIGHT FIELDS 1 t RETURN 1 v"), "nut");
   CHECK_EQ(hash.ask("nut HIGHLIGHT NOCONTENT"), "");
   CHECK_EQ(hash.ask("nut HIGHLIGHT FIELDS 1 other"), "Property `other` is not in schema");
+  OneDocument shared("SCHEMA t TEXT NOSTEM t AS c TAG", "t nut");
+  CHECK_EQ(shared.ask("nut HIGHLIGHT TAGS [ ] RETURN 2 t c"), "[nut]|nut");
 }
 
 TEST_CASE("snippets: JSON stays valid") {
