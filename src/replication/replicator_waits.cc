@@ -25,6 +25,24 @@ bool has(const ReplicaStats& replica, uint64_t position, bool on_disk = false) {
          (on_disk ? replica.position_on_disk : replica.position) >= static_cast<int64_t>(position);
 }
 
+// Resumes the sends when a loop has run the requests of all its ready clients. A loop empties its
+// inbox and then its run queue before each batch. So this alternates between them to skip a batch.
+class SendAfterBatches final : public Message, public Runnable {
+ public:
+  SendAfterBatches(HomeLoop& home, InlineSender& sender) : home_(home), sender_(sender) {}
+
+  void deliver() override {
+    if (!home_.sessions.empty()) return home_.mailbox.enqueue(this);
+    sender_.resume();
+    delete this;
+  }
+  void run(Mailbox& mailbox) override { mailbox.post(this); }
+
+ private:
+  HomeLoop& home_;
+  InlineSender& sender_;
+};
+
 }  // namespace
 
 // ---- WAIT and WAITAOF
@@ -46,9 +64,10 @@ void Replicator::await(Wanted wanted) {
     wanted_.push_back(wanted);
   }
   wake_if_met(wanted);  // The ACK may have arrived before the client was in the list.
-  // Each WAIT of a batch unlocks the shards, which would send the write before it alone.
-  if (inline_sender_.postpone())
-    wanted.client->loop->post_call([this] { inline_sender_.resume(); });
+  // Each WAIT ends a batch, so the writes of the next clients would be sent one by one.
+  HomeLoop* const home = wanted.client->home;
+  if (home != nullptr && !home->sessions.empty() && inline_sender_.postpone())
+    home->mailbox.post(new SendAfterBatches(*home, inline_sender_));
   if (!is_asked) inline_sender_.post_call([this] { sender_.ack_requests().schedule(); });
 }
 
