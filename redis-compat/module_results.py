@@ -1,4 +1,4 @@
-"""The last section of RESULTS.md: the counts of module_suites.py, and the missing tests grouped by their reason."""
+"""One section of RESULTS.md: the counts of module_suites.py, and the missing tests grouped by their reason."""
 
 import collections
 import re
@@ -26,9 +26,16 @@ def row_of(outcome: suite.Outcome) -> table.Row:
     return table.row_of(outcome.unit, outcome.passed, outcome.passed + outcome.failed_times)
 
 
+def split_results() -> tuple[str, str, str]:
+    """The text before this section, its body, and the text after it."""
+    before, _, rest = RESULTS.read_text(encoding="utf-8").partition(table.MODULES_HEADING)
+    body, heading, after = rest.partition(table.BY_HAND_HEADING)
+    return before, body, heading + after
+
+
 def read() -> dict[str, table.Row]:
     rows = {}
-    for line in RESULTS.read_text(encoding="utf-8").partition(table.MODULES_HEADING)[2].splitlines():
+    for line in split_results()[1].splitlines():
         if found := table.ROW.match(line):
             rows[found[1]] = table.Row(found[1], int(found[2]), int(found[3]), [])
         elif line.startswith("### "):
@@ -59,7 +66,8 @@ def differences(row: table.Row) -> str:
 
 
 def write(rows: Sequence[table.Row]) -> None:
-    parts = [RESULTS.read_text(encoding="utf-8").partition(table.MODULES_HEADING)[0], table.MODULES_HEADING, HEAD]
+    before, _, after = split_results()
+    parts = [before, table.MODULES_HEADING, HEAD]
     parts += [f"| {row.name} | {row.passed} | {row.reference} | {len(row.missing)} |\n" for row in rows]
     parts += [differences(row) for row in rows if row.missing]
-    RESULTS.write_text("".join(parts), encoding="utf-8")
+    RESULTS.write_text("".join(parts) + after, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""Tests the last section of RESULTS.md: `PYTHONPATH=. python3 redis-compat/module_results_test.py`."""
+"""Tests the modules' section of RESULTS.md: `PYTHONPATH=. python3 redis-compat/module_results_test.py`."""
 
 import shutil
 import tempfile
@@ -35,6 +35,14 @@ class Results(unittest.TestCase):
         before, old = self.file.read_bytes(), self.known["valkey-json"]
         self.update(table.Row(old.name, old.passed, old.reference, old.missing))
         self.assertEqual(self.file.read_bytes(), before)
+
+    def test_an_update_keeps_the_section_that_is_written_by_hand(self) -> None:
+        with self.file.open("a", encoding="utf-8") as file:
+            file.write("\n| another | 1 | 2 | 1 |\n")
+        by_hand = self.file.read_text(encoding="utf-8").partition(table.BY_HAND_HEADING)[2]
+        self.assertEqual(list(module_results.read()), list(self.known))
+        self.update()
+        self.assertTrue(self.file.read_text(encoding="utf-8").endswith(table.BY_HAND_HEADING + by_hand))
 
     def test_an_update_does_not_hide_a_new_failure(self) -> None:
         old = self.known["valkey-json"]

@@ -31,7 +31,8 @@ master and replicas are all Cobnut. [README.md](README.md#servers-that-the-suite
 Written by `make compat MODE=cluster UPDATE=yes`, and read as [RESULTS.md](RESULTS.md). All nodes are Cobnut. A reason
 that is added after the name of a missing test stays there until the test passes.
 """}
-MODULES_HEADING = "\n## JSON, Bloom filters and search\n"  # module_results.py owns the rest of RESULTS.md
+MODULES_HEADING = "\n## JSON, Bloom filters and search\n"  # The section that module_results.py writes.
+BY_HAND_HEADING = "\n## Suites that are run by hand\n"  # The last section, which an update keeps.
 
 ROW = re.compile(r"\| (\S+) \| (\d+) \| (\d+) \| (\d+) \|$")
 MISSING = re.compile(r"- `(.*?)`(: .*)?$")
