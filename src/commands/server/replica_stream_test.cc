@@ -236,6 +236,7 @@ TEST_CASE("replica stream: random commands make the same keys elsewhere") {
         "json.arrinsert", "json.arrtrim", "json.del", "json.forget", "json.numincrby", "json.set",
         "json.strappend", "json.toggle"})
     unknown.erase(name);
+  for (const char* name : {"ft.sugadd", "ft.sugdel"}) unknown.erase(name);  // only Redis's search
   for (const std::string& name : unknown) CHECK_MESSAGE(false, name << " is new to Redis 7.0");
 }
 
