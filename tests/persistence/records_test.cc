@@ -113,7 +113,7 @@ TEST_CASE("records: redis-server understands them") {
     // redis-server 7.0 has neither deadlines of members nor keys that eviction spares.
     if (sets_member_deadline(request[0]) || request[0] == "bless" || request[0] == "stick")
       continue;
-    if (request[0].starts_with("json.") || request[0].starts_with("bf.")) continue;  // nor modules
+    if (request[0].find('.') != std::string::npos) continue;  // nor modules
     if (extends_stream(request)) continue;
     server.client.db = static_cast<int>(asker.below(3));
     if (asker.one_in(20)) server.now_ms += asker.between(1, 1500);
