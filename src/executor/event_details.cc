@@ -141,6 +141,7 @@ void EventDetails::add_subkeys() {
   std::vector<Bytes> fields;
   const bool sets = std::ranges::any_of(effects.changes_of_command(), sets_fields);
   const KeyRange named = sets ? named_fields(2) : KeyRange();
+  fields.reserve(named.count);
   for (size_t i = 0; i < named.count; i++) fields.push_back(args_[named.arg_index(i)]);
   for (size_t i = 0; i < effects.changes_of_command().size(); i++) {
     const Event event = effects.changes_of_command()[i].event;

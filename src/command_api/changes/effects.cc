@@ -172,6 +172,8 @@ void Effects::note_overwrite(size_t index, bool changes_type) {
       changes_type ? Change::Detail::kTypeChanged : Change::Detail::kOverwritten;
 }
 
+constexpr size_t kSubkeysBytes = sizeof(std::span<const Bytes>);
+
 // The key is copied once more, right after the span of its subkeys. A field for that span would
 // make every Change larger.
 void Effects::note_subkeys(size_t index, std::span<const Bytes> subkeys) {
@@ -181,17 +183,17 @@ void Effects::note_subkeys(size_t index, std::span<const Bytes> subkeys) {
   const std::span<const Bytes> kept(copies, subkeys.size());
   Change& change = changes_[first_change_ + index];
   const Bytes name = change.key.bytes;
-  char* const block = static_cast<char*>(keys_.allocate(sizeof kept + name.size(), 1));
-  memcpy(block, &kept, sizeof kept);
-  std::ranges::copy(name, block + sizeof kept);
-  change.key = Key(Bytes(block + sizeof kept, name.size()), change.key.position);
+  char* const block = static_cast<char*>(keys_.allocate(kSubkeysBytes + name.size(), 1));
+  memcpy(block, &kept, kSubkeysBytes);
+  std::ranges::copy(name, block + kSubkeysBytes);
+  change.key = Key(Bytes(block + kSubkeysBytes, name.size()), change.key.position);
   change.detail = Change::Detail::kSubkeys;
 }
 
 std::span<const Bytes> Effects::Change::subkeys() const {
   DEBUG_ASSERT(detail == Detail::kSubkeys);
   std::span<const Bytes> kept;
-  memcpy(static_cast<void*>(&kept), key.bytes.data() - sizeof kept, sizeof kept);
+  memcpy(static_cast<void*>(&kept), key.bytes.data() - kSubkeysBytes, kSubkeysBytes);
   return kept;
 }
 

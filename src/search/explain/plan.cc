@@ -151,7 +151,7 @@ class PlanWriter {
 
   void add_line(size_t depth, const std::string& text) {
     constexpr size_t kStepsPerLine = 20;
-    if (budget_.take(sizeof(text) + 2 * depth + text.size()) &&
+    if (budget_.take(sizeof(std::string) + 2 * depth + text.size()) &&
         budget_.step(kStepsPerLine + text.size()))
       lines_.push_back(std::string(2 * depth, ' ') + text);
   }

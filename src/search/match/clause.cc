@@ -95,7 +95,7 @@ class Lookup {
     profile.terms.resize(std::min(numbers.size(), IteratorProfile::kTermsShownMax));
     for (const auto& [text, number] : numbers) {
       if (budget_.step() && number < profile.terms.size() &&
-          budget_.take(sizeof(text) + text.size()))
+          budget_.take(sizeof(std::string) + text.size()))
         profile.terms[number] = text;
     }
   }
