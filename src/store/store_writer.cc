@@ -107,6 +107,7 @@ void StoreWriter::update_maps() {
   MutexLock lock(mutex_);
   std::ranges::move(std::exchange(added_, {}), std::back_inserter(maps_));
   lock.unlock();
+  if (maps_.empty()) return;  // A stop awaits only the maps, so the server may be coming apart.
   const std::vector<StorePointer> stores = server_.stores.all();
   const MapTablePointer table = server_.maps.table();
   const std::array<MapWriter*, kMapNumbers> before = std::exchange(in_force_, {});
