@@ -25,8 +25,8 @@ bool has(const ReplicaStats& replica, uint64_t position, bool on_disk = false) {
          (on_disk ? replica.position_on_disk : replica.position) >= static_cast<int64_t>(position);
 }
 
-// Resumes the sends when a loop has run the requests of all its ready clients. A loop empties its
-// inbox and then its run queue before each batch. So this alternates between them to skip a batch.
+// Resumes the sends when a loop has run the requests of all its ready clients. Before each batch, a
+// loop empties its inbox and then its run queue. So one pass through both waits for one batch.
 class SendAfterBatches final : public Message, public Runnable {
  public:
   SendAfterBatches(HomeLoop& home, InlineSender& sender) : home_(home), sender_(sender) {}

@@ -39,8 +39,8 @@ class InlineSender final : public Mailbox {
   // Runs `work` in place of the sleeping replication thread. Returns false if that is not possible
   // now, or if `work` returns false. The caller must then wake the replication thread.
   bool borrow(const std::function<bool()>& work);
-  // Lets changes gather, so that one send takes them all. If it returns true, the caller must call
-  // resume() soon. Otherwise another thread does. The replication thread sends them anyway.
+  // Holds back sends until resume(), or until the replication thread wakes up. Returns true if the
+  // caller must call resume(), and false if an earlier caller will.
   [[nodiscard]] bool postpone();
   void resume();
 
