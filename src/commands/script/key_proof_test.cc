@@ -274,8 +274,8 @@ TEST_CASE_FIXTURE(ProofFixture, "key proof: no generated script is proven wrongl
     if (proof.is_proven() && usage.declared) (proof.conditions.empty() ? proven : conditional)++;
     if (usage.undeclared) undeclared++;
   }
-  CHECK(proven > kScriptCount / 20);
-  CHECK(conditional > kScriptCount / 20);
+  CHECK(proven > kScriptCount / 10);
+  CHECK(conditional > kScriptCount / 10);
   CHECK(undeclared > kScriptCount / 5);
 }
 
