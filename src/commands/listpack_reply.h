@@ -6,7 +6,7 @@
 
 namespace cobnut::listpack {
 
-inline void reply_bulk(Reply& reply, const Value& value) {
+[[gnu::always_inline]] inline void reply_bulk(Reply& reply, const Value& value) {
   value.is_integer ? reply.bulk_integer(value.integer) : reply.bulk(value.bytes);
 }
 

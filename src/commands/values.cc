@@ -4,6 +4,7 @@
 
 #include "command_api/arguments.h"
 #include "compression/dictionary.h"
+#include "keyspace/hashes/packed_hash.h"
 #include "memory/large.h"
 #include "memory/loan.h"
 #include "server_state/server.h"
@@ -55,6 +56,8 @@ Bytes encoding_name(const Entry& entry) {
   // Only DEBUG COMPRESS-ALL-STRINGS compresses such short strings.
   if (entry.is_compressed() && entry.plain_size() <= kEmbstrMax)
     return encoding_name(Encoding::kEmbstr);
+  if (entry.is_packed_hash() && entry.hash_header().is_hashtable)
+    return encoding_name(Encoding::kHashtable);
   return encoding_name(entry.type() == Type::kList ? list_encoding(entry) : entry.hot_encoding());
 }
 

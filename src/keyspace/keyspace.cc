@@ -8,6 +8,7 @@
 
 #include "base/numbers.h"
 #include "keyspace/eviction/duel.h"
+#include "keyspace/hashes/packed_hash.h"
 #include "keyspace/keyspace_parts.h"
 #include "keyspace/values/collection.h"
 
@@ -37,6 +38,12 @@ constexpr uint64_t kKeysPerLookAtSizes = 16;
           .has_map_ttl = has_map_ttl,
           .collection = value.collection,
           .block_bytes = value.block_bytes};
+}
+
+[[gnu::always_inline]] inline int64_t next_member_deadline_ms(const EntryContent& content) {
+  if (content.collection != nullptr) return content.collection->next_expiry_ms();
+  if (content.encoding != Encoding::kPackedHash) return INT64_MAX;
+  return PackedHash(content.value.data()).next_expiry_ms();
 }
 
 bool changes_shape(Found old, const Value& value) {
@@ -238,7 +245,7 @@ Found Keyspace::edit(int db, const Key& key) {
   before_change(db, key);
   Table* t = table(db);
   if (t == nullptr) return {};
-  const Found found = t->find(key);
+  Found found = t->find(key);
   if (!found) return found;
   if (found->may_hold_expired() && !survives_expiry(*t, key, found)) [[unlikely]]
     return {};
@@ -248,46 +255,15 @@ Found Keyspace::edit(int db, const Key& key) {
 
 // Removes the key or its members before a write, if they have expired. Returns false if the key was
 // removed, or has expired while expiry is paused.
-[[gnu::noinline]] bool Keyspace::survives_expiry(Table& t, const Key& key, const Found& found) {
+[[gnu::noinline]] bool Keyspace::survives_expiry(Table& t, const Key& key, Found& found) {
   if (reader(t.db()).is_expired(*found.entry)) {
     if (!expiry_paused()) drop(t, key, found, Event::kExpired);
     return false;
   }
-  const Collection* members = recorder_ != nullptr ? found->collection() : nullptr;
-  while (members != nullptr && members->next_expiry_ms() < now_ms_) {
+  while (recorder_ != nullptr && found->next_member_deadline_ms() < now_ms_) {
     if (!reap_members(t, key, found)) return false;
   }
   return true;
-}
-
-// Removes some expired members. Returns true if the key still exists.
-bool Keyspace::reap_members(Table& t, const Key& key, const Found& found) {
-  constexpr size_t kReapedAtOnce = 256;
-  Collection* collection = found->collection();
-  if (has_listeners_ && collection->next_expiry_ms() < now_ms_)
-    notify_before(t.db(), key, ChangedBy::kKeyspace);
-  std::vector<std::string> members;
-  Collection::Reaped note;
-  if (recorder_ != nullptr) note = [&](Bytes member) { members.emplace_back(member); };
-  const size_t reaped = collection->reap(now_ms_, kReapedAtOnce, note);
-  if (reaped == 0) return true;
-  if (found->type() == Type::kHash) parts_->field_ttls.expired.add(reaped);
-  if (collection->next_expiry_ms() == INT64_MAX) t.set_members_expire(found, false);
-  const Event event = row_of(found->type()).members_expired;
-  if (has_maps_) commit_with_maps(t.db(), key, false);
-  if (event == Event::kNone) return true;  // a stream has only freed memory
-  DEBUG_ASSERT(may_change());
-  stats_.dirty.add(1);
-  if (notifies_) {
-    notify({.kind = Mutation::Kind::kPut,
-            .event = event,
-            .db = static_cast<uint16_t>(t.db()),
-            .key = key,
-            .members = members});
-  }
-  if (collection->elements() > 0) return true;
-  drop(t, key, found, Event::kDel);
-  return false;
 }
 
 Found Keyspace::peek(int db, const Key& key) { return live(db, key); }
@@ -390,8 +366,8 @@ WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const Entry
                                 Event event) {
   Table& t = *table(db);
   int64_t deadline_ms = content.expiry_ms != kNoExpiry ? content.expiry_ms : INT64_MAX;
-  if (content.collection != nullptr)
-    deadline_ms = std::min(deadline_ms, content.collection->next_expiry_ms());
+  if (content.type != Type::kString) [[unlikely]]
+    deadline_ms = std::min(deadline_ms, next_member_deadline_ms(content));
   if (deadline_ms != INT64_MAX && !t.arm(key.position, deadline_ms)) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
   const bool has_timer =
@@ -504,17 +480,11 @@ char* Keyspace::resize_blob(int db, const Key& key, Found& found, Type type, Enc
 }
 
 WriteResult Keyspace::reform(int db, const Key& key, Found& found, const Value& value) {
+  const EntryContent content = content_to_put(key, found, value, kKeepExpiry);
+  if (!found) return insert(db, key, &found, content);
   Table& t = *table(db);
   const Reweigh reweigh(*this, t, found);
   const Handle old = t.handle_of(found);
-  const EntryContent content{.type = value.type,
-                             .encoding = value.encoding,
-                             .key = key.bytes,
-                             .value = value.bytes,
-                             .value_bytes = value.bytes.size(),
-                             .expiry_ms = found->expiry_ms(),
-                             .has_map_ttl = found->has_map_ttl(),
-                             .collection = value.collection};
   const Handle now = parts_->entries.create_successor(old, content);
   if (now == kNoHandle) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
@@ -527,15 +497,7 @@ WriteResult Keyspace::reform(int db, const Key& key, Found& found, const Value& 
 
 CollectionHeap& Keyspace::heap() { return parts_->entries.heap(); }
 
-WriteResult Keyspace::arm_members(int db, const Key& key, Found found) {
-  ASSERT(found->collection() != nullptr);
-  const int64_t next_ms = found->collection()->next_expiry_ms();
-  const bool do_expire = next_ms != INT64_MAX;
-  Table& t = *table(db);
-  if (do_expire && !t.arm(key.position, next_ms)) return WriteResult::kNoMemory;
-  t.set_members_expire(found, do_expire);
-  return WriteResult::kOk;
-}
+ShardLayouts& Keyspace::layouts() { return parts_->entries.layouts(); }
 
 void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, Event event) {
   parts_->entries.set_integer(table(db)->handle_of(found), value);

@@ -50,6 +50,7 @@ class Evictor;
 class LargeAllocator;
 class MapTable;
 class PagePool;
+class ShardLayouts;
 class ShardMaps;
 class Upkeep;
 enum class KeyEvent : uint8_t;
@@ -254,13 +255,14 @@ class Keyspace {
   // REQUIRES: the key holds a blob, or does not exist.
   char* resize_blob(int db, const Key& key, Found& found, Type type, Encoding encoding,
                     size_t bytes);
-  // Converts a collection between blob and Collection. `value` is the same content in the new form.
-  // The TTL stays, and no listener is notified.
+  // Stores a collection in another form, such as a Collection in place of a blob. The TTL stays,
+  // and no listener is notified. A missing key is created, as by resize_blob().
   WriteResult reform(int db, const Key& key, Found& found, const Value& value);
   // Returns the heap from which new Collections must be allocated.
   CollectionHeap& heap();
-  // Call this after a member of the Collection has got a deadline. At that deadline,
-  // Collection::reap() removes the expired members. The key is removed with its last member. A hash
+  ShardLayouts& layouts();  // the layouts that this shard's packed hashes use
+  // Call this after a member of the collection has got a deadline. At that deadline,
+  // the keyspace removes the expired members. The key is removed with its last member. A hash
   // also needs this call when it has lost its last deadline, for Entry::has_expiring_fields().
   WriteResult arm_members(int db, const Key& key, Found found);
   // Allocates an uninitialized block for Value::block_bytes. Returns nullptr if memory runs out.
@@ -431,7 +433,7 @@ class Keyspace {
   void notify_before(int db, const Key& key, ChangedBy by);
   void notify_inserted(int db, const Key& key);
   Found live(int db, const Key& key);
-  bool survives_expiry(Table& table, const Key& key, const Found& found);
+  bool survives_expiry(Table& table, const Key& key, Found& found);
   Table* table(int db) const { return tables_[static_cast<size_t>(db)].get(); }
   Table& table_for_write(int db);
   WriteResult put_by_policy(int db, const Key& key, Found found, const Value& value,
@@ -461,8 +463,11 @@ class Keyspace {
   void drop_keys(int db);
   void retire_table(int db);
   size_t all_metadata_bytes() const;
-  bool reap_members(Table& table, const Key& key, const Found& found);
   void compress_content(int db, const Entry* old, EntryContent& content, TextBuffer& buffer);
+
+  // -- defined in keyspace_members.cc
+  bool reap_members(Table& table, const Key& key, Found& found);
+  void set_members_expire(Table& table, const Found& found, bool do_expire);
 
   // -- defined in keyspace_curves.cc
   // Readers call may_be_sampled() and sample_read() too.
@@ -530,7 +535,7 @@ class Keyspace {
   const CurveSet* curves_ = nullptr;
   LogLocations locations_;
   std::function<bool()> requires_permit_ = [] { return false; };
-  InPlace<KeyspaceParts, 4352> parts_;
+  InPlace<KeyspaceParts, 4416> parts_;
 };
 
 }  // namespace cobnut

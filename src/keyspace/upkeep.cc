@@ -15,6 +15,7 @@ bool Upkeep::run(int64_t budget_us) {
   bool more = expire_slice(deadline_us);
   more |= free_slice(deadline_us);
   more |= shrink_slice(deadline_us);
+  parts_.entries.layouts().release_unused();
   return more || free_slice(deadline_us);  // shrinking retires empty tables
 }
 
@@ -36,7 +37,7 @@ bool Upkeep::expire_slice(int64_t deadline_us) {
     const uint32_t id = item_table(item);
     Table* t = id < parts_.table_by_id.size() ? parts_.table_by_id[id] : nullptr;
     if (t == nullptr) return;
-    t->fire(item_start(item), tick, keyspace_.now_ms(), [&](Position position, const Found& found) {
+    t->fire(item_start(item), tick, keyspace_.now_ms(), [&](Position position, Found found) {
       const Key key(found->key(), position);
       if (!keyspace_.reader(t->db()).is_expired(*found.entry))
         return keyspace_.reap_members(*t, key, found);
@@ -52,9 +53,8 @@ bool Upkeep::expire_slice(int64_t deadline_us) {
 
 void Upkeep::expire_key(const Key& key) {
   for (int db = 0; db < keyspace_.databases(); db++) {
-    const Found found = keyspace_.peek(db, key);
-    const Collection* const members = found ? found->collection() : nullptr;
-    while (members != nullptr && members->next_expiry_ms() < keyspace_.now_ms()) {
+    Found found = keyspace_.peek(db, key);
+    while (found && found->next_member_deadline_ms() < keyspace_.now_ms()) {
       if (!keyspace_.reap_members(*keyspace_.table(db), key, found)) break;
     }
   }

@@ -46,6 +46,7 @@
 #include "executor/locks/shard_guard.h"
 #include "executor/tier/tier_collector.h"
 #include "http/http_port.h"
+#include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/maps/shard_maps.h"
 #include "main/crash_report.h"
 #include "main/daemon.h"
@@ -267,6 +268,7 @@ class ServerCron {
     flush_log().tick();
     maps_.tick();
     server_.compression.tick();
+    publish_layout_memory();
     server_.search->tick();
     server_.hot_keys.tracker->stop_if_due();
     server_.stores.tick();
@@ -274,6 +276,12 @@ class ServerCron {
   }
 
  private:
+  // The layouts of hashes belong to no shard, but count for maxmemory.
+  void publish_layout_memory() {
+    const size_t bytes = layout_memory_bytes();
+    server_.budget.publish(static_cast<int64_t>(bytes - std::exchange(layout_bytes_, bytes)));
+  }
+
   Server& server_;
   DumpSaver& saver_;
   aof::AofManager& keeper_;
@@ -281,6 +289,7 @@ class ServerCron {
   MemoryTrimmer memory_;
   MemoryLimitCheck memory_limit_;
   MapDigestCheck maps_;
+  size_t layout_bytes_ = 0;
 };
 
 // Signals arrive in the main thread's wait and nowhere else. SHUTDOWN raises SIGTERM.

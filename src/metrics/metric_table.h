@@ -65,6 +65,7 @@ struct ServerStats {
   // The part of keyspace_bytes in dictionaries, contexts and samples.
   uint64_t compression_overhead = 0;
   uint64_t shards_repacking = 0;
+  uint64_t hash_layouts = 0, hash_layout_bytes = 0;
   TierStats tier;
   uint64_t query_bytes = 0, query_bytes_peak = 0, query_bytes_limit = 0, cursor_bytes = 0;
   uint64_t queries_waiting = 0, query_waits = 0;

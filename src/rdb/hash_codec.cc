@@ -1,13 +1,16 @@
-// Hashes: a listpack as it stands, others field by field. Fields with deadlines are written as
+// A hash is written as a listpack if OBJECT ENCODING says so, and else field by field. Fields with deadlines are written as
 // Redis 7.4 does, in a type that 7.0 refuses, or as the reader wants them. Those that have expired
 // are left out.
 #include <algorithm>
 
+#include "base/random.h"
 #include "rdb/codec.h"
 #include "rdb/elements.h"
 #include "rdb/hash_templates.h"
 #include "rdb/member_form.h"
 #include "types/hash/hash_builder.h"
+#include "types/hash/hash_packer.h"
+#include "types/listpack/edit.h"
 #include "types/member_table/forecast.h"
 
 namespace cobnut::rdb {
@@ -22,22 +25,43 @@ int64_t earliest_deadline(const HashView& hash) {
   return earliest;
 }
 
+void save_as_listpack(Writer& out, const PackedHash& hash, size_t packed_bytes) {
+  constexpr size_t kGrowthOfField = 24;  // bytes of lengths and wider integers, at most
+  const Layout* const layout = hash.layout();
+  const size_t bytes_max = listpack::kEmptyBytes + packed_bytes +
+                           hash.header().fields * kGrowthOfField +
+                           (layout == nullptr ? 0 : layout->text_bytes());
+  char small[4096];
+  TextBuffer large;
+  char* const pack = bytes_max <= sizeof small ? small : large.room_for(bytes_max);
+  char* to = pack + listpack::kHeaderBytes;
+  for (FieldCursor fields = hash.fields(); fields.left > 0;) {
+    const PackedField field = fields.next();
+    to = field.column == kOwnName
+             ? listpack::write_entry(to, packed_text::read(field.name))
+             : listpack::write_entry(to, Value::parse(name_of(field, layout).bytes));
+    to = listpack::write_entry(to, packed_text::read(field.value));
+  }
+  out.type(ValueType::kHashListpack);
+  out.text(listpack::finish(pack, to, size_t{2} * hash.header().fields));
+}
+
 bool save_hash(Writer& out, const Entry& entry, int64_t now_ms) {
   const HashView hash(entry, now_ms);
-  if (hash.is_packed()) {
-    out.type(ValueType::kHashListpack);
-    out.text(View(entry.bytes()).pack());
+  if (hash.is_packed() && !entry.hash_header().is_hashtable) {
+    save_as_listpack(out, PackedHash(entry.bytes().data()), entry.bytes().size());
     return true;
   }
   const size_t fields = hash.living();
   if (fields == 0) return false;
-  const bool may_expire = entry.collection()->next_expiry_ms() != kNoDeadline;
+  const bool may_expire = entry.next_member_deadline_ms() != kNoDeadline;
   const int64_t earliest_ms = may_expire ? earliest_deadline(hash) : kNoDeadline;
   const MemberForm form = MemberForm::begin(out, Type::kHash, fields, earliest_ms);
   hash.for_each([&](const HashField& field) {
-    form.write(
-        out,
-        {.name = field.field.bytes, .value = field.value.bytes, .deadline_ms = field.deadline_ms});
+    char name_digits[kIntTextMax], value_digits[kIntTextMax];
+    form.write(out, {.name = field.field.text(name_digits),
+                     .value = field.value.text(value_digits),
+                     .deadline_ms = field.deadline_ms});
   });
   return true;
 }
@@ -135,16 +159,22 @@ bool load_table(Reader& in, size_t fields, MemberTable& table) {
   return true;
 }
 
-// A pack like ours is taken as it is. False: it is to be made of its elements, or bad.
+// Packs a listpack without copying its texts twice. Returns false if it is too large, or malformed.
 bool take_pack(Reader& in, const HashLimits& limits, Loaded& loaded) {
   Reader ahead = in;
   const Bytes pack = ahead.text(&loaded.bytes);
   if (ahead.failed() || !listpack::valid(pack)) return false;
   const View view(pack);
   const size_t texts = view.count();
-  if (texts == 0 || texts % 2 != 0 || texts / 2 > limits.fields || !listpack::all_differ(view, 2))
-    return false;
-  loaded.value = {.type = Type::kHash, .encoding = Encoding::kListpack, .bytes = pack};
+  if (texts == 0 || texts % 2 != 0 || !limits.may_pack(false, texts / 2, pack.size())) return false;
+  HashPacker packer(loaded.keyspace.layouts(), texts / 2);
+  for (size_t at = view.first(), end = view.end(); at != end;) {
+    const Value name = view.read(&at);
+    packer.add(name, view.read(&at));
+  }
+  if (!packer.choose_layout(fast_random())) return false;
+  loaded.bytes = packer.pack(false);
+  loaded.value = hash_value(loaded.bytes);
   in = ahead;
   return true;
 }
@@ -190,7 +220,7 @@ bool load_plain_hash(Reader& in, ValueType type, const Options& options, Loaded&
   const HashLimits limits{static_cast<size_t>(options.hash_max_listpack_entries),
                           packed ? SIZE_MAX : static_cast<size_t>(options.hash_max_listpack_value)};
   if (type == ValueType::kHashListpack && take_pack(in, limits, loaded)) return true;
-  HashBuilder hash(loaded.keyspace.heap(), limits);
+  HashBuilder hash(loaded.keyspace, limits);
   if (!load_fields(in, type, limits, hash)) return false;
   if (hash.size() == 0) return loaded.nothing();
   loaded.value = hash.value();

@@ -21,6 +21,7 @@
 #include "shard/outbox.h"
 #include "shard/row_origins.h"
 #include "shard/shard_lock.h"
+#include "types/hash/hash_repacker.h"
 
 namespace cobnut {
 
@@ -107,6 +108,7 @@ struct alignas(64) Shard {
   std::set<std::string> written_rows;
   MapReassigner reassigner{keyspace};
   Repacker repacker{keyspace};
+  HashRepacker hash_repacker{keyspace};
 };
 
 }  // namespace cobnut

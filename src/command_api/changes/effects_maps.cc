@@ -65,7 +65,7 @@ void Effects::write_for_maps(Keyspace& home, const Change& change) {
   const bool is_whole = whole_ == change.key.position;
   if (log_lacks_keys_ && log_may_lack(change.db, change.key)) {
     if (!is_whole) write_value_of(home, change.db, change.key, found);
-    if (found->collection() != nullptr || found->plain_size() > kInlineValueMax)
+    if (found->collection() != nullptr || found->expanded_size() > kInlineValueMax)
       home.maps().logged_whole.emplace(change.db, change.key.position);
     return;
   }

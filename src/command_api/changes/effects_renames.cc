@@ -22,7 +22,7 @@ constexpr size_t kRenamedWholeBytesMax = 16 << 10;
 bool is_renamed_whole(const Entry& entry) {
   if (const Collection* collection = entry.collection())
     return collection->bytes() <= kRenamedWholeBytesMax;
-  return entry.plain_size() <= kRenamedWholeBytesMax;
+  return entry.expanded_size() <= kRenamedWholeBytesMax;
 }
 
 }  // namespace

@@ -57,22 +57,23 @@ void cmd_hstrlen(Context& cx, Args args) {
 
 enum class Parts : uint8_t { kFields, kValues, kBoth };
 
-void reply_all(Context& cx, Args args, Parts parts) {
+template <Parts kParts>
+void reply_all(Context& cx, Args args) {
   const Entry* const entry = cx.keys.read(args.key());
   if (!type_or_absent(cx, entry, Type::kHash)) return;
-  if (entry == nullptr) return parts == Parts::kBoth ? cx.reply.map(0) : cx.reply.array(0);
+  if (entry == nullptr) return kParts == Parts::kBoth ? cx.reply.map(0) : cx.reply.array(0);
   const HashView hash = hash_view(cx, *entry);
   const size_t count = hash.living();
-  parts == Parts::kBoth ? cx.reply.map(count) : cx.reply.array(count);
-  hash.for_each([&](const HashField& each) {
-    if (parts != Parts::kValues) listpack::reply_bulk(cx.reply, each.field);
-    if (parts != Parts::kFields) listpack::reply_bulk(cx.reply, each.value);
+  kParts == Parts::kBoth ? cx.reply.map(count) : cx.reply.array(count);
+  hash.for_each([&](const HashField& each) __attribute__((always_inline)) {
+    if (kParts != Parts::kValues) listpack::reply_bulk(cx.reply, each.field);
+    if (kParts != Parts::kFields) listpack::reply_bulk(cx.reply, each.value);
   });
 }
 
-void cmd_hgetall(Context& cx, Args args) { reply_all(cx, args, Parts::kBoth); }
-void cmd_hkeys(Context& cx, Args args) { reply_all(cx, args, Parts::kFields); }
-void cmd_hvals(Context& cx, Args args) { reply_all(cx, args, Parts::kValues); }
+void cmd_hgetall(Context& cx, Args args) { reply_all<Parts::kBoth>(cx, args); }
+void cmd_hkeys(Context& cx, Args args) { reply_all<Parts::kFields>(cx, args); }
+void cmd_hvals(Context& cx, Args args) { reply_all<Parts::kValues>(cx, args); }
 
 // -- HRANDFIELD
 

@@ -2,6 +2,7 @@
 #include <map>
 
 #include "commands/testing/test_random.h"
+#include "types/hash/layout_learner.h"
 
 namespace cobnut::testing {
 namespace {
@@ -203,6 +204,8 @@ void step(Hash& hash, int i, bool deadlines) {
 }  // namespace
 
 TEST_CASE("random commands on hashes against a map") {
+  SUBCASE("with their own names") {}
+  SUBCASE("with layouts") { share_all_field_names(true); }
   in_random_runs({"hash-max-listpack-entries 1000 hash-max-listpack-value 10000",
                   "hash-max-listpack-entries 0", "hash-max-listpack-entries 30", ""},
                  [](RandomRun& run) {
@@ -212,6 +215,7 @@ TEST_CASE("random commands on hashes against a map") {
                    for (uint64_t i = 0; i < names; i++) hash.names.push_back(run.some_text());
                    for (int i = 0; i < 2500; i++) step(hash, i, deadlines);
                  });
+  share_all_field_names(false);
 }
 
 }  // namespace cobnut::testing

@@ -32,6 +32,7 @@
 #include "script/library_data.h"
 #include "server_state/server.h"
 #include "tier/tier.h"
+#include "types/hash/layout_learner.h"
 #include "types/list/list.h"
 
 namespace cobnut {
@@ -186,6 +187,11 @@ void debug_packed_threshold(Context& cx, Args args) {
   const std::optional<uint64_t> bytes = parse_memory(args[2]);
   if (!bytes || *bytes > UINT32_MAX) return cx.reply.error(err::kPackedThreshold);
   List::set_packed_threshold(*bytes == 0 ? UINT32_MAX : static_cast<uint32_t>(*bytes));
+  cx.reply.ok();
+}
+
+void debug_share_all_field_names(Context& cx, Args args) {
+  share_all_field_names(parse_int(args[2]).value_or(0) != 0);
   cx.reply.ok();
 }
 
@@ -454,6 +460,8 @@ void debug_help(Context& cx, Args) {
       "    Whether due keys are removed before somebody asks for them.",
       "SET-DISABLE-DENY-SCRIPTS <0|1>",
       "    Whether scripts may call every command.",
+      "SHARE-ALL-FIELD-NAMES <0|1>",
+      "    Whether a single hash is enough to make a layout of its field names.",
       "SLEEP <seconds>",
       "    Keeps all keys locked for so long.",
       "TIER <ALWAYS|IN-PLACE|NO>",
@@ -498,6 +506,7 @@ constexpr Subcommand kSubcommands[] = {
     {"segfault", 2, 2, debug_segfault, Needs::kNothing},
     {"set-active-expire", 3, 3, debug_set_active_expire, Needs::kShards},
     {"set-disable-deny-scripts", 3, 3, debug_allow_all_in_scripts, Needs::kNothing},
+    {"share-all-field-names", 3, 3, debug_share_all_field_names, Needs::kNothing},
     {"sleep", 3, 3, debug_sleep, Needs::kShards},
     {"tier", 3, 4, debug_tier, Needs::kNothing},
 };

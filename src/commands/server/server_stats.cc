@@ -19,6 +19,7 @@
 #include "config/option_table.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/expiry/field_ttl_counts.h"
+#include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/upkeep.h"
 #include "keyspace/values/collection.h"
 #include "script/script_running.h"
@@ -248,6 +249,8 @@ void gather_memory(Server& server, ServerStats& stats) {
   const MemorySample sample = sample_memory(stats.keyspace_bytes);
   const HeapStats& heap = sample.heap;
   stats.compression_overhead = server.compression.overhead_bytes();
+  stats.hash_layouts = layout_table.size();
+  stats.hash_layout_bytes = layout_memory_bytes();
   stats.withheld_bytes = server.budget.withheld();
   stats.pages_mapped = server.pages.mapped_bytes();
   stats.pages_free = server.pages.free_bytes();

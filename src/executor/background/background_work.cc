@@ -33,6 +33,10 @@ NextSlice repack(const ShardSlice& slice) {
   return later_if(slice.shard.repacker.waits_for_room());
 }
 
+NextSlice repack_hashes(const ShardSlice& slice) {
+  return later_if(slice.shard.hash_repacker.run(slice.deadline_us));
+}
+
 NextSlice tidy_tables(const ShardSlice& slice) {
   slice.server.tracking.tick(slice.shard.lock.id());
   slice.shard.fetches.sweep(slice.shard.keyspace.clock_ms());
@@ -72,7 +76,7 @@ BackgroundWork::BackgroundWork(Server& server, size_t index, Mailbox& loop)
       index_(index),
       loop_(loop),
       defrag_(server.counters[index]),
-      tasks_{reassign_maps, repack, tidy_tables, poll_clients} {}
+      tasks_{reassign_maps, repack, repack_hashes, tidy_tables, poll_clients} {}
 
 int64_t BackgroundWork::on_timer(int64_t now_ms) {
   const uint64_t begin = ticks();

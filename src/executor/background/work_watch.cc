@@ -5,6 +5,7 @@
 #include "executor/background/defrag_pace.h"
 #include "executor/eviction/background_eviction.h"
 #include "executor/eviction/map_eviction_round.h"
+#include "keyspace/hashes/layout_table.h"
 
 namespace cobnut {
 namespace {
@@ -30,6 +31,7 @@ WorkWatch::Need WorkWatch::look(const Server& server) {
 
 bool WorkWatch::have_conditions_changed(const Server& server, const MapTable& maps) {
   Conditions now{.options = server.options.version(),
+                 .layouts = layout_table.additions(),
                  .tracking_period = server.tracking.period(),
                  .clock_offset_ms = timestamp_at(0).unix_ms,
                  .is_tracking = server.tracking.on(),

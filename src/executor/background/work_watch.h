@@ -1,5 +1,5 @@
 // Detects background work that arises without any shard being locked: options change, the clock is
-// set, a dictionary is trained, or memory is above a limit. The first loop checks on behalf of all
+// set, a dictionary or a layout is learned, or memory is above a limit. The first loop checks on behalf of all
 // loops, so that the others can sleep. It compares the state with the previous one, so the threads
 // that change it need not send a notification.
 //
@@ -29,6 +29,7 @@ class WorkWatch {
   struct Conditions {
     uint64_t options = 0;
     uint64_t dictionaries = 0;
+    uint64_t layouts = 0;
     uint64_t tracking_period = 0;
     int64_t clock_offset_ms = 0;
     bool is_tracking = false;

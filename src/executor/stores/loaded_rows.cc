@@ -59,9 +59,8 @@ bool put_row(const Server& server, Keyspace& keyspace, const Key& key, const Sto
   }
   if (packed.failed()) return false;
   if (row.kind == StoreRow::Kind::kString) return put(string_value(row.texts[0]));
-  HashBuilder hash(keyspace.heap(),
-                   {.fields = static_cast<size_t>(options.hash_max_listpack_entries),
-                    .text_bytes = static_cast<size_t>(options.hash_max_listpack_value)});
+  HashBuilder hash(keyspace, {.fields = static_cast<size_t>(options.hash_max_listpack_entries),
+                              .text_bytes = static_cast<size_t>(options.hash_max_listpack_value)});
   for (size_t i = 0; i + 1 < row.texts.size(); i += 2) {
     const auto expiry = row.field_expiries_ms.find(row.texts[i]);
     hash.add(row.texts[i], row.texts[i + 1],

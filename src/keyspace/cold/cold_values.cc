@@ -2,23 +2,11 @@
 
 #include <algorithm>
 
+#include "keyspace/hashes/packed_hash.h"
 #include "keyspace/keyspace_parts.h"
 #include "tier/tier.h"
 
 namespace cobnut {
-namespace {
-
-EntryContent content_in_form(const Entry& entry, Encoding encoding, Bytes value) {
-  return {.type = entry.type(),
-          .encoding = encoding,
-          .key = entry.key(),
-          .value = value,
-          .value_bytes = value.size(),
-          .expiry_ms = entry.expiry_ms(),
-          .has_map_ttl = entry.has_map_ttl()};
-}
-
-}  // namespace
 
 // ---- demotion
 
@@ -94,9 +82,11 @@ bool ColdValues::make_stub(int db, Found found, tier::Stub stub, uint8_t round) 
   stub.round = round;
   stub.is_embstr = found->encoding() == Encoding::kEmbstr ||
                    (found->is_compressed() && stub.value_bytes <= kEmbstrMax);
-  const tier::Stub::Packed packed = stub.pack();
-  return keyspace_.change_form(
-      db, found, content_in_form(*found.entry, Encoding::kCold, {packed.data(), packed.size()}));
+  char packed[sizeof(tier::Stub::Packed) + sizeof(PackedHashHeader)];
+  char* end = std::ranges::copy(stub.pack(), packed).out;
+  if (found->is_packed_hash()) end += found->stored().copy(end, sizeof(PackedHashHeader));
+  return keyspace_.change_form(db, found,
+                               content_in_form(*found.entry, Encoding::kCold, {packed, end}));
 }
 
 // ---- promotion
@@ -118,8 +108,9 @@ tier::Fault ColdValues::promote_in_place(int db, const Key& key) {
 // It compares the bytes, so that it need not trust what a command says of itself.
 Found ColdValues::find_unchanged(int db, const Key& key, Type type, const tier::ValueLoad& load) {
   const Found found = keyspace_.stored(db, key);
-  const bool is_same = found && found->type() == type && found->encoding() > Encoding::kInt &&
-                       found->collection() == nullptr && found->stored() == load.value();
+  const bool is_same = found && found->type() == type && !found->is_cold_or_compressed() &&
+                       found->encoding() != Encoding::kInt && found->collection() == nullptr &&
+                       found->stored() == load.value();
   return is_same ? found : Found();
 }
 

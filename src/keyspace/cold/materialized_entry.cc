@@ -1,5 +1,6 @@
 #include "keyspace/cold/materialized_entry.h"
 
+#include "keyspace/hashes/packed_hash.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/values/entry_store.h"
 #include "tier/tier.h"
@@ -15,6 +16,8 @@ void MaterializedEntry::read(const Keyspace& keyspace, const Entry& stub) {
 }
 
 PinnedStub::PinnedStub(const Keyspace& keyspace, const Entry& stub)
-    : pin_(keyspace.tier()->segments.pin(stub.stub().address)), block_(EntryStore::detach(stub)) {}
+    : pin_(keyspace.tier()->segments.pin(stub.stub().address)),
+      layout_(stub.is_packed_hash() ? stub.hash_header().layout : kNoLayout),
+      block_(EntryStore::detach(stub)) {}
 
 }  // namespace cobnut

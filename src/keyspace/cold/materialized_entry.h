@@ -8,6 +8,7 @@
 
 #include <memory>
 
+#include "keyspace/hashes/layout_table.h"
 #include "keyspace/values/entry.h"
 #include "tier/segments.h"
 #include "tier/stub.h"
@@ -52,6 +53,7 @@ class PinnedStub {
 
  private:
   tier::Pin pin_;
+  LayoutReference layout_;  // H1
   std::unique_ptr<Entry[]> block_;
 };
 

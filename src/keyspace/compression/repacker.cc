@@ -5,17 +5,6 @@
 #include "keyspace/maps/shard_maps.h"
 
 namespace cobnut {
-namespace {
-
-EntryContent content_with_text(const Entry& entry, Bytes text) {
-  return {.key = entry.key(),
-          .value = text,
-          .value_bytes = text.size(),
-          .expiry_ms = entry.expiry_ms(),
-          .has_map_ttl = entry.has_map_ttl()};
-}
-
-}  // namespace
 
 // A walk that runs is finished first, so that frequent changes cannot keep it from its end.
 bool Repacker::begin(const RoomOf& room_of) {
@@ -74,7 +63,7 @@ bool Repacker::repack(int db, const Key& key, const RoomOf& room_of) {
   bool is_done = false;
   if (room == Room::kYes) {
     TextBuffer plain, compressed;
-    EntryContent content = content_with_text(*found.entry, found->text(plain));
+    EntryContent content = content_in_form(*found.entry, Encoding::kRaw, found->text(plain));
     compressor.compress_old(map, content, compressed);
     if (!must_leave && content.value_bytes >= found->stored().size()) return true;
     is_done = keyspace_.change_form(db, found, content);
@@ -100,9 +89,7 @@ void Repacker::recompress(int db, Found found, compression::Recompressor& recomp
   const Bytes smaller = recompressor.compress(compression::dictionary_of(found->stored()), text,
                                               compressed.room_for(text.size()));
   if (smaller.empty() || smaller.size() >= found->stored().size()) return;
-  EntryContent content = content_with_text(*found.entry, smaller);
-  content.encoding = Encoding::kCompressed;
-  keyspace_.change_form(db, found, content);
+  keyspace_.change_form(db, found, content_in_form(*found.entry, Encoding::kCompressed, smaller));
 }
 
 }  // namespace cobnut

@@ -94,7 +94,8 @@ void Table::fire(Position start, WheelTick tick, int64_t now_ms, const OnExpired
       const Position position = parts_.entries.position_of(handle_of(found));
       if (!on_expired(position, found)) continue;
       if (cell_of(position, ref.depth()) == cell) {
-        next_ms = std::min(next_ms, parts_.maps.next_deadline_ms(db_, *found.entry));
+        const Entry& moved = *found_at(spots[i]).entry;  // a packed hash gets a smaller entry
+        next_ms = std::min(next_ms, parts_.maps.next_deadline_ms(db_, moved));
       }
     } else if (deadline_ms < next_ms &&
                cell_of(parts_.entries.position_of(handle_of(found)), ref.depth()) == cell) {

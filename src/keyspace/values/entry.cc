@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "compression/dictionary.h"
 #include "keyspace/eviction/frequency.h"
+#include "keyspace/hashes/packed_hash.h"
 #include "keyspace/values/collection.h"
 
 namespace cobnut {
@@ -48,8 +49,12 @@ int64_t Entry::expiry_ms() const {
 
 int64_t Entry::next_deadline_ms() const {
   const int64_t own = has_expiry() ? expiry_ms() : INT64_MAX;
-  const Collection* members = flags() & kMembersExpire ? collection() : nullptr;
-  return members == nullptr ? own : std::min(own, members->next_expiry_ms());
+  return flags() & kMembersExpire ? std::min(own, next_member_deadline_ms()) : own;
+}
+
+int64_t Entry::next_member_deadline_ms() const {
+  if (encoding() == Encoding::kPackedHash) return PackedHash(stored().data()).next_expiry_ms();
+  return collection() == nullptr ? INT64_MAX : collection()->next_expiry_ms();
 }
 
 int64_t Entry::integer() const {
@@ -67,12 +72,28 @@ tier::Stub Entry::stub() const {
 Encoding Entry::hot_encoding() const {
   if (!is_cold()) return encoding();
   if (type() == Type::kString) return stub().is_embstr ? Encoding::kEmbstr : Encoding::kRaw;
-  return type() == Type::kHash ? Encoding::kListpack : Encoding::kModule;
+  return type() == Type::kHash ? Encoding::kPackedHash : Encoding::kModule;
 }
 
 size_t Entry::plain_size() const {
   if (is_cold()) return stub().value_bytes;
   return is_compressed() ? compression::plain_size(stored()) : value_length();
+}
+
+size_t Entry::expanded_size() const {
+  if (!is_packed_hash()) return plain_size();
+  constexpr size_t kLengthBytesOfField = 3;  // what a listpack needs more
+  const size_t fields = hash_header().fields;
+  const Layout* const layout = layout_table[hash_header().layout];
+  const size_t names =
+      layout == nullptr ? 0 : fields * layout->text_bytes() / layout->names().size();
+  return plain_size() + names + fields * kLengthBytesOfField;
+}
+
+PackedHashHeader Entry::hash_header() const {
+  DEBUG_ASSERT(is_packed_hash());
+  return PackedHashHeader::at(is_cold() ? raw() + value_offset() + sizeof(tier::Stub::Packed)
+                                        : stored().data());
 }
 
 Bytes Entry::text(TextBuffer& buffer) const {

@@ -21,7 +21,8 @@
 //   small collection   packed bytes, stored like a string and called a "blob"
 //   large collection   an 8-byte pointer to a Collection
 //   compressed string  the compressed bytes, which all lengths refer to (compression/dictionary.h)
-//   cold value         a 13-byte "stub" that locates the value on the SSD (tier/stub.h)
+//   cold value         a 13-byte "stub" that locates the value on the SSD (tier/stub.h). The stub
+//                      of a hash is followed by the hash's 4-byte header (hashes/packed_hash.h)
 //
 // Owner: the thread that holds the shard. Readers that share the shard record their access in the
 // header while other readers read it (read_context.h). They change only the access field and
@@ -33,6 +34,7 @@
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <span>
 
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -46,6 +48,7 @@
 namespace cobnut {
 
 class Collection;
+struct PackedHashHeader;
 
 constexpr size_t kInlineValueMax = 2048;  // longest value stored inside its entry, in bytes
 constexpr size_t kInlineKeyMax = 1024;    // longest key stored inside its entry, in bytes
@@ -144,7 +147,8 @@ class alignas(8) Entry {
   }
   // Returns the earliest deadline of the key or any of its members, or INT64_MAX if there is none.
   int64_t next_deadline_ms() const;
-  int64_t integer() const;  // REQUIRES: Encoding::kInt
+  int64_t next_member_deadline_ms() const;  // see Collection::next_expiry_ms()
+  int64_t integer() const;                  // REQUIRES: Encoding::kInt
   // Type::kString is 0, so this test and stores_text() need not mask the type out of the byte.
   bool is_compressed() const { return type_encoding() == static_cast<int>(Encoding::kCompressed); }
   // Whether stored() is the text of this string, which is so unless it is an integer, compressed or
@@ -165,6 +169,13 @@ class alignas(8) Entry {
     return stored();
   }
   size_t plain_size() const;  // size of the value when it is in memory and not compressed
+  // Like plain_size(), but a hash also gets an estimate of the names that it has in a file.
+  size_t expanded_size() const;
+  // Whether this is a packed hash, in memory or cold. Only such an entry has a hash_header().
+  bool is_packed_hash() const {
+    return type() == Type::kHash && encoding() <= Encoding::kPackedHash;
+  }
+  PackedHashHeader hash_header() const;
   // Returns the size of the value's external block, or 0 if the value is stored inside the entry.
   size_t block_bytes() const;
   bool has_block() const { return (flags() & kLargeValue) != 0; }
@@ -260,7 +271,7 @@ class alignas(8) Entry {
   uint8_t value_length_;  // lowest byte of the value's length
 };
 static_assert(sizeof(Entry) == 8 && alignof(Entry) == 8);  // access_ begins at byte 3
-static_assert(Type::kString == Type{0} && Encoding::kInt == Encoding{2});
+static_assert(Type::kString == Type{0} && Encoding::kInt == Encoding{3});
 
 // The result of a lookup, which is an entry or nothing. The next change of the keyspace invalidates
 // it. It has only two words, so that it is returned in registers.
@@ -271,6 +282,10 @@ struct Found {
 
   explicit operator bool() const { return entry != nullptr; }
   const Entry* operator->() const { return entry; }
+  std::span<char> blob() const {  // Entry::bytes(), for a change in place
+    const Bytes bytes = entry->bytes();
+    return {const_cast<char*>(bytes.data()), bytes.size()};
+  }
 };
 
 // LastFound caches the result of the shard's last lookup, in any of its tables, since a pipeline

@@ -249,7 +249,7 @@ Handle EntryStore::create(const EntryContent& content, uint16_t flags) {
     copy_value(value.block, content.value, content.value_bytes, large_.zero_behind(0, capacity));
   }
   write(pool_.at(handle), shape, content, key, value);
-  if (content.encoding <= Encoding::kCompressed) [[unlikely]]
+  if (content.encoding <= Encoding::kPackedHash) [[unlikely]]
     count_form(*at(handle));
   return handle;
 }
@@ -276,13 +276,15 @@ void EntryStore::inherit(Entry* entry, const Entry& before, bool with_use) const
 
 Handle EntryStore::create_reencoded(Handle old, const EntryContent& content) {
   const Handle handle = create(content);
-  if (handle != kNoHandle) inherit(at(handle), *at(old), true);
+  if (handle == kNoHandle) return handle;
+  inherit(at(handle), *at(old), true);
+  set_members_expire(handle, at(old)->has_expiring_fields());
   return handle;
 }
 
 [[gnu::noinline]] void EntryStore::destroy(Handle handle) {
   const Entry* entry = at(handle);
-  if (entry->is_cold_or_compressed()) [[unlikely]]
+  if (entry->encoding() <= Encoding::kPackedHash) [[unlikely]]
     uncount_form(*entry);
   if (entry->flags() & (kLargeKey | kLargeValue | kCollection)) [[unlikely]] {
     if (Collection* collection = entry->collection()) heap_.discard(collection);
@@ -319,7 +321,8 @@ bool EntryStore::overwrite(Handle handle, const EntryContent& content) {
   } else if (!Pool::same_class(value_at + content.value_bytes, value_at + entry->value_length())) {
     return false;
   }
-  if (entry->is_cold_or_compressed() || content.encoding <= Encoding::kCompressed) [[unlikely]]
+  if (entry->encoding() <= Encoding::kPackedHash || content.encoding <= Encoding::kPackedHash)
+      [[unlikely]]
     return false;
   copy_value(to, content.value, content.value_bytes);
   entry->type_encoding_ = type_and_encoding(content.type, content.encoding);
@@ -425,7 +428,8 @@ Entry* EntryStore::resize_inline(Handle* handle, size_t bytes) {
 char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) {
   if (bytes > kValueBytesMax) return nullptr;
   Entry* entry = at(*handle);
-  DEBUG_ASSERT(entry->encoding() > Encoding::kInt && !(entry->flags() & kCollection));
+  DEBUG_ASSERT(!entry->is_cold_or_compressed() && entry->encoding() != Encoding::kInt &&
+               !(entry->flags() & kCollection));
   constexpr uint16_t kOfLength = kValueLength2 | kLargeValue;
   if (bytes <= kInlineValueMax && (entry->flags() & kOfLength) == EntryShape::value_flags(bytes))
       [[likely]] {
@@ -449,6 +453,7 @@ char* EntryStore::resize_value(Handle* handle, Encoding encoding, size_t bytes) 
     if (!overwrite(*handle, content)) {
       const Handle grown = create_successor(*handle, content);
       if (grown == kNoHandle) return nullptr;
+      set_members_expire(grown, entry->has_expiring_fields());  // the table has counted this flag
       destroy(*handle);
       *handle = grown;
     }
@@ -487,8 +492,12 @@ void EntryStore::set_map_ttl(Entry* entry, bool is_map_ttl) const {
 }
 
 void EntryStore::forget_value(Handle handle) {
-  const Entry* entry = at(handle);
+  Entry* entry = at(handle);
   ASSERT(!entry->is_compressed());
+  if (entry->is_packed_hash()) {  // destroy() could not read its header any more
+    uncount_form(*entry);
+    entry->type_encoding_ = type_and_encoding(Type::kHash, Encoding::kListpack);
+  }
   const size_t value_at = entry->value_offset();
   if (entry->flags() & kLargeValue) {
     const ExternalBlock outside = entry->outside_at(value_at);
@@ -519,7 +528,7 @@ bool EntryStore::move_long_value(Handle handle) {
 std::unique_ptr<Entry[]> EntryStore::detach(const Entry& stub, Bytes value) {
   const Entry header = stub.header();
   const Bytes key = stub.key();
-  const tier::Stub::Packed packed = stub.stub().pack();
+  const Bytes packed(stub.raw() + stub.value_offset(), stub.value_length());
   const size_t length = value.empty() ? packed.size() : value.size();
   const EntryShape shape =
       EntryShape::of(key.size(), value.empty() ? length : kValueBytesMax, header.flags());

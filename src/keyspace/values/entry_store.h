@@ -13,6 +13,7 @@
 #include "base/prefetch.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/eviction/frequency.h"
+#include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/values/collection.h"
 #include "keyspace/values/entry.h"
 #include "memory/large.h"
@@ -53,6 +54,9 @@ struct EntryContent {
   size_t block_bytes = 0;
 };
 
+// Returns the content of `entry` with the same value in another form, for Keyspace::change_form().
+EntryContent content_in_form(const Entry& entry, Encoding encoding, Bytes value);
+
 class EntryStore {
  public:
   // If `large` is the standard allocator, then the entries come from malloc too.
@@ -88,7 +92,7 @@ class EntryStore {
 
   // Overwrites the entry in place with new content for the same key. Returns false, and changes
   // nothing, if the content needs another block. It always returns false if the old or the new
-  // value is cold or compressed.
+  // value is cold, compressed or a packed hash.
   bool overwrite(Handle handle, const EntryContent& content);
   // Sets the entry's expiry time. Returns its handle, which changes if the entry needs another
   // block. Returns kNoHandle, and changes nothing, if memory runs out.
@@ -188,6 +192,7 @@ class EntryStore {
   const CollectionHeap& heap() const { return heap_; }
 
   const CompressedValues& compressed_values() const { return compressed_values_; }
+  ShardLayouts& layouts() { return layouts_; }
 
   // Returns how much memory create() would use for this string.
   size_t bytes_for(const EntryContent& content) const;
@@ -216,7 +221,7 @@ class EntryStore {
 
  private:
   Handle create(const EntryContent& content, uint16_t flags);
-  void count_form(const Entry& entry);
+  void count_form(Entry& entry);
   void uncount_form(const Entry& entry);
   void inherit(Entry* entry, const Entry& before, bool with_use) const;
   Handle reshape(Handle handle, uint16_t flags, int64_t expiry_ms);
@@ -264,6 +269,7 @@ class EntryStore {
 
   Position (*position_of_)(Bytes key) = nullptr;  // nullptr means key_position()
   CompressedValues compressed_values_;
+  ShardLayouts layouts_;
   tier::Tier* tier_ = nullptr;
   size_t tierable_bytes_max_ = 0;
   ColdCounts cold_counts_;

@@ -50,10 +50,11 @@ inline constexpr TypeRow kTypeRows[] = {
 // The answer to OBJECT ENCODING. It is stored, since it does not follow from the value: APPEND
 // makes a short string `raw` on Redis. Only a large list knows its own (types/list/list.h).
 enum class Encoding : uint8_t {
-  // The order of the first three matters. One bit test of an entry finds kCold and kCompressed, and
-  // one comparison finds those and kInt.
+  // The order of the first four matters. One bit test of an entry finds kCold and kCompressed. One
+  // comparison finds the first three, which EntryStore counts, and another all four.
   kCold,        // A stub whose value is in the tier. OBJECT shows Entry::hot_encoding().
   kCompressed,  // A raw string that is stored compressed.
+  kPackedHash,  // A small hash. Its header says whether OBJECT shows "hashtable" instead.
   kInt,
   kEmbstr,
   kRaw,
@@ -72,17 +73,12 @@ struct EncodingRow {
   Bytes name;
 };
 inline constexpr EncodingRow kEncodingRows[] = {
-    {Encoding::kCold, "cold"},
-    {Encoding::kCompressed, "raw"},
-    {Encoding::kInt, "int"},
-    {Encoding::kEmbstr, "embstr"},
-    {Encoding::kRaw, "raw"},
-    {Encoding::kListpack, "listpack"},
-    {Encoding::kHashtable, "hashtable"},
-    {Encoding::kIntset, "intset"},
-    {Encoding::kQuicklist, "quicklist"},
-    {Encoding::kSkiplist, "skiplist"},
-    {Encoding::kStream, "stream"},
+    {Encoding::kCold, "cold"},           {Encoding::kCompressed, "raw"},
+    {Encoding::kPackedHash, "listpack"}, {Encoding::kInt, "int"},
+    {Encoding::kEmbstr, "embstr"},       {Encoding::kRaw, "raw"},
+    {Encoding::kListpack, "listpack"},   {Encoding::kHashtable, "hashtable"},
+    {Encoding::kIntset, "intset"},       {Encoding::kQuicklist, "quicklist"},
+    {Encoding::kSkiplist, "skiplist"},   {Encoding::kStream, "stream"},
     {Encoding::kModule, "raw"},
 };
 

@@ -127,7 +127,7 @@ void ShardSnapshot::put_aside_sliced(Database& database, Bytes name, const Entry
 
 void ShardSnapshot::put_aside_stub(int db, const Entry& stub) {
   cold_.emplace_back(*keyspace_, db, stub);
-  const size_t bytes = kStubOverheadBytes + stub.key().size() + stub.plain_size();
+  const size_t bytes = kStubOverheadBytes + stub.key().size() + stub.expanded_size();
   cold_bytes_ += bytes;
   charge(static_cast<int64_t>(bytes));
 }

@@ -1,10 +1,9 @@
 // The hash type. A hash has one of two encodings:
 //
-//   listpack     field, value, field, value ..., in the entry of the key, while the hash is small
-//                (options hash-max-listpack-*)
-//   MemberTable  for all other hashes, and as soon as a field has a deadline (an expiry time)
+//   packed       in the entry of the key, with names that hashes share (keyspace/hashes/README.md)
+//   MemberTable  once the hash has outgrown its HashLimits
 //
-// A hash never goes back to a listpack. Commands read a hash through HashView and change it through
+// A table is never packed again. Commands read a hash through HashView and change it through
 // HashEdit. Both hide the encoding.
 //
 // Lookups do not find an expired field, as in Redis 7.4, but its bytes stay until the keyspace
@@ -17,6 +16,7 @@
 #include <optional>
 #include <span>
 
+#include "keyspace/hashes/packed_hash.h"
 #include "keyspace/keyspace.h"
 #include "types/listpack/listpack.h"
 #include "types/member_table/member_table.h"
@@ -25,7 +25,7 @@ namespace cobnut {
 
 // A field name or a value that was read from a hash. Use its text(), or pass it to
 // listpack::reply_bulk().
-using HashText = listpack::Value;
+using HashText = TextOrInteger;
 
 struct HashField {
   HashText field;
@@ -38,13 +38,15 @@ class HashView {
   // REQUIRES: `entry` holds a hash.
   HashView(const Entry& entry, int64_t now_ms)
       : table_(static_cast<const MemberTable*>(entry.collection())),
-        pack_(table_ == nullptr ? entry.bytes() : Bytes()),
+        packed_(table_ == nullptr ? entry.bytes().data() : nullptr),
         now_ms_(now_ms) {}
+  HashView(const PackedHash& packed, int64_t now_ms)
+      : table_(nullptr), packed_(packed), now_ms_(now_ms) {}
 
   size_t size() const {  // includes expired fields, as HLEN does
-    return table_ != nullptr ? table_->elements() : listpack::View(pack_).count() / 2;
+    return table_ != nullptr ? table_->elements() : packed_.header().fields;
   }
-  bool is_packed() const { return table_ == nullptr; }  // true if the encoding is a listpack
+  bool is_packed() const { return table_ == nullptr; }
   // Counts the fields that have not expired. It takes O(n) if some have expired.
   size_t living() const;
   std::optional<HashText> value(Bytes field) const;
@@ -61,16 +63,14 @@ class HashView {
       });
       return;
     }
-    const listpack::View view(pack_);
-    for (size_t at = view.first(); at != view.end();) {
-      HashField field;
-      field.field = view.read(&at);
-      field.value = view.read(&at);
-      visit(field);
+    const Layout* const layout = packed_.layout();
+    for (FieldCursor fields = packed_.fields(); fields.left > 0;) {
+      const PackedField field = fields.next();
+      if (field.deadline_ms() >= now_ms_) visit(field_of(field, layout));
     }
   }
   // Visits about `count` fields from `cursor` on, for HSCAN, and returns the next cursor. A
-  // listpack is visited completely, whatever the cursor.
+  // packed hash is visited completely, whatever the cursor.
   template <typename Visit>
   uint64_t scan(uint64_t cursor, size_t count, const Visit& visit) const {
     if (table_ == nullptr) {
@@ -95,17 +95,44 @@ class HashView {
     field.deadline_ms = element.deadline_ms;
     return field;
   }
+  [[gnu::always_inline]] static HashField field_of(const PackedField& field, const Layout* layout) {
+    return {name_of(field, layout), packed_text::read(field.value), field.deadline_ms()};
+  }
 
-  const MemberTable* table_;  // nullptr if the hash is the listpack in pack_
-  Bytes pack_;
+  const MemberTable* table_;  // nullptr if the hash is packed
+  PackedHash packed_;
   int64_t now_ms_;
 };
 
-// The limits above which a hash is converted from a listpack to a table.
+// Redis turns a listpack into a hashtable above these limits, and OBJECT ENCODING says the same
+// here. But a small hash stays packed if it is a "hashtable" only for a long text or a field's TTL.
 struct HashLimits {
   size_t fields;
   size_t text_bytes;  // maximum length of a field name or a value
+
+  bool makes_hashtable(Bytes field, Bytes value, int64_t deadline_ms) const {
+    return field.size() > text_bytes || value.size() > text_bytes || deadline_ms != kNoDeadline;
+  }
+  bool may_pack(bool is_hashtable, size_t field_count, size_t bytes) const {
+    // Users expect constant time of a hashtable, so these bound its linear searches and moves.
+    constexpr size_t kHashtableFieldsMax = 64, kHashtableBytesMax = 4096;
+    constexpr size_t kBytesMax = listpack::kBytesMax / 16 * 15;  // DUMP adds names and lengths
+    return field_count <= fields &&
+           (is_hashtable ? field_count <= kHashtableFieldsMax && bytes <= kHashtableBytesMax
+                         : field_count <= PackedHashHeader::kFieldsMax && bytes <= kBytesMax);
+  }
 };
+
+// Both return a hash for Keyspace::put().
+inline Value hash_value(Bytes packed) {
+  return {.type = Type::kHash, .encoding = Encoding::kPackedHash, .bytes = packed};
+}
+inline Value hash_value(MemberTable* table) {
+  return {.type = Type::kHash, .encoding = Encoding::kHashtable, .collection = table};
+}
+
+// Copies all fields into a table, including those that have expired. The caller owns the table.
+MemberTable* new_table_of(const PackedHash& hash, CollectionHeap& heap);
 
 // Makes one command's changes to a hash, in place. The command must call committed() after its last
 // change.
@@ -118,6 +145,7 @@ class HashEdit {
         key_(key),
         found_(found),
         table_(found ? static_cast<MemberTable*>(found->collection()) : nullptr),
+        blob_(found && table_ == nullptr ? found.blob() : std::span<char>()),
         limits_(limits),
         db_(db) {}
   ~HashEdit();
@@ -126,8 +154,6 @@ class HashEdit {
 
   // Returns true if the hash exists, even if all its fields have expired.
   bool there() const { return found_ || table_ != nullptr; }
-  // REQUIRES: there(), and the hash is not a new table that committed() has yet to store.
-  HashView view() const { return HashView(*found_.entry, keyspace_.now_ms()); }
   std::optional<HashText> value(Bytes field) const;
   std::optional<int64_t> deadline_ms(Bytes field) const;
 
@@ -136,13 +162,13 @@ class HashEdit {
   // Sets a field. After kNoMemory, nothing has changed. No argument may point into the hash.
   Set set(Bytes field, Bytes value, int64_t deadline_ms = kNoDeadline);
   // Creates the hash from alternating fields and values, with one insert into the keyspace. Returns
-  // nullopt, and changes nothing, if the pairs are too many or too large for that.
+  // nullopt, and changes nothing, if a small hash would get a field twice.
   // REQUIRES: !there().
   std::optional<Set> create(std::span<const Bytes> pairs, Event event, size_t* added);
   // Announces that a command will set `fields` fields. Redis chooses the encoding by that number,
   // even if some of the fields are duplicates.
   void named(size_t fields) {
-    // Stays a listpack if memory runs out.
+    // Stays packed if memory runs out.
     if (fields > limits_.fields) static_cast<void>(promote());
   }
   // Sets a field's expiry time. Returns false if memory runs out. REQUIRES: the field exists.
@@ -159,6 +185,7 @@ class HashEdit {
   [[nodiscard]] bool committed(Event event) { return committed({event}); }
 
  private:
+  HashView packed_view() const { return {PackedHash(blob_.data()), keyspace_.now_ms()}; }
   MemberLocation find(Bytes field) const { return table_->find(field); }
   bool is_expired(const MemberLocation& location) const {
     return (*location).deadline_ms < keyspace_.now_ms();
@@ -166,17 +193,32 @@ class HashEdit {
   bool promote();
   Set create_table(std::span<const Bytes> pairs, Event event, size_t* added);
   bool store_table(Event event);
-  Set set_in_pack(Bytes field, Bytes value);
   Set set_in_table(Bytes field, Bytes value, int64_t deadline_ms);
+
+  // -- defined in hash_edit_packed.cc
+  // These return nullopt, and change nothing, if the hash has to become a table.
+  std::optional<Set> set_first_packed(Bytes field, Bytes value, int64_t deadline_ms);
+  std::optional<Set> set_packed(Bytes field, Bytes value, int64_t deadline_ms);
+  bool append_packed(const PackedField& absent, Bytes field, const HashText& value,
+                     int64_t deadline_ms);
+  bool set_packed_deadline(Bytes field, int64_t deadline_ms);
+  bool erase_packed(Bytes field);
+  void note_own_name(Bytes field);
+  void finish_packed();
+  char* splice(const char* begin, const char* end, size_t bytes, int64_t deadline_ms);
+  bool resize(size_t bytes);
 
   Keyspace& keyspace_;
   const Key& key_;
   Found found_;
-  MemberTable* table_;  // nullptr if the hash is a listpack or does not exist
+  MemberTable* table_;    // nullptr if the hash is packed or does not exist
+  std::span<char> blob_;  // the bytes of a packed hash
   const HashLimits limits_;
   const int db_;
-  bool new_table_ = false;  // table_ is not yet stored in the keyspace
-  bool armed_ = false;      // some field got a TTL, so committed() must schedule its expiry
+  bool new_table_ = false;          // table_ is not yet stored in the keyspace
+  bool armed_ = false;              // some field got a TTL, so committed() must schedule its expiry
+  bool has_lost_deadline_ = false;  // a field of the packed hash has lost its TTL
+  bool seeks_layout_ = false;       // committed() must look for a better layout
 };
 
 }  // namespace cobnut

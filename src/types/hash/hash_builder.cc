@@ -1,73 +1,60 @@
 #include "types/hash/hash_builder.h"
 
-#include <array>
-
+#include "base/random.h"
 #include "keyspace/values/collection.h"
-#include "types/listpack/edit.h"
-#include "types/listpack/string_pack.h"
+#include "types/hash/hash_packer.h"
 
 namespace cobnut {
-namespace {
 
-using listpack::Element;
-using listpack::Elements;
-using listpack::View;
-
-}  // namespace
-
-HashBuilder::HashBuilder(CollectionHeap& heap, const HashLimits& limits)
-    : heap_(heap), limits_(limits) {
-  listpack::StringPack storage{pack_};
-  ASSERT(listpack::create(storage, listpack::Nothing()));
-}
+HashBuilder::HashBuilder(Keyspace& keyspace, const HashLimits& limits)
+    : keyspace_(keyspace), limits_(limits), blob_(sizeof(PackedHashHeader), '\0') {}
 
 HashBuilder::~HashBuilder() {
-  if (table_ != nullptr) heap_.discard(table_);
+  if (table_ != nullptr) keyspace_.heap().discard(table_);
 }
 
 size_t HashBuilder::size() const {
-  return table_ != nullptr ? table_->elements() : View(pack_).count() / 2;
+  return table_ != nullptr ? table_->elements() : PackedHashHeader::at(blob_.data()).fields;
 }
 
 MemberTable& HashBuilder::make_table() {
-  if (table_ != nullptr) return *table_;
-  table_ = new MemberTable(heap_, MemberTable::Values::kOne);
-  const View view(pack_);
-  for (size_t at = view.first(); at != view.end();) {
-    char field_digits[kIntTextMax];
-    char value_digits[kIntTextMax];
-    const Bytes field = view.read(&at).text(field_digits);
-    table_->insert(table_->find(field), field, view.read(&at).text(value_digits));
-  }
-  pack_ = std::string();
+  if (table_ == nullptr) table_ = new_table_of(PackedHash(blob_.data()), keyspace_.heap());
   return *table_;
 }
 
 bool HashBuilder::add(Bytes field, Bytes value, int64_t deadline_ms) {
   if (table_ == nullptr) {
-    const std::array<Element, 2> pair = {Element(field), Element(value)};
-    const View view(pack_);
-    const auto is_equal = [&](uint32_t at) { return view.equal(at, pair[0]); };
-    if (!fields_.add(field, static_cast<uint32_t>(view.end()), is_equal)) return false;
-    const bool fits = deadline_ms == kNoDeadline && field.size() <= limits_.text_bytes &&
-                      value.size() <= limits_.text_bytes && size() < limits_.fields;
-    listpack::StringPack storage{pack_};
-    if (fits && append(storage, Elements(pair))) return true;
-    make_table();
+    const TextOrInteger name = TextOrInteger::parse(field);
+    const auto is_equal = [&](uint32_t at) { return packed_text::equals(&blob_[at], name); };
+    if (!fields_.add(field, static_cast<uint32_t>(bytes_), is_equal)) return false;
+    PackedHashHeader header = PackedHashHeader::at(blob_.data());
+    header.is_hashtable |= limits_.makes_hashtable(field, value, deadline_ms);
+    const size_t bytes_max = bytes_ + field.size() + value.size() + packed_hash::kFieldOverheadMax;
+    if (limits_.may_pack(header.is_hashtable, header.fields + size_t{1}, bytes_max)) {
+      if (blob_.size() < bytes_max) blob_.resize(std::max(2 * bytes_max, size_t{1024}));
+      char* to = packed_text::write(&blob_[bytes_], name);
+      to = packed_hash::write_deadline(to, deadline_ms);
+      to = packed_text::write(to, TextOrInteger::parse(value));
+      bytes_ = static_cast<size_t>(to - blob_.data());
+      header.fields++;
+      header.write(blob_.data());
+      return true;
+    }
   }
-  const MemberLocation location = table_->find(field);
+  MemberTable& table = make_table();
+  const MemberLocation location = table.find(field);
   if (location) return false;
-  table_->insert(location, field, value, deadline_ms);
+  table.insert(location, field, value, deadline_ms);
   return true;
 }
 
-Value HashBuilder::value() const {
-  Value value;
-  value.type = Type::kHash;
-  value.encoding = table_ != nullptr ? Encoding::kHashtable : Encoding::kListpack;
-  value.collection = table_;
-  if (table_ == nullptr) value.bytes = pack_;
-  return value;
+Value HashBuilder::value() {
+  if (table_ != nullptr) return hash_value(table_);
+  const PackedHash hash(blob_.data());
+  HashPacker packer(keyspace_.layouts(), hash);
+  ASSERT(packer.choose_layout(fast_random()));
+  blob_ = packer.pack(hash.header().is_hashtable);
+  return hash_value(blob_);
 }
 
 }  // namespace cobnut

@@ -1,7 +1,7 @@
 // Builds a hash field by field for Keyspace::put(). RESTORE and the loaders use it. To read all
 // fields of a hash, use HashView::for_each().
 //
-// Owner: the thread that holds the heap's shard.
+// Owner: the thread that holds the shard.
 #pragma once
 
 #include <string>
@@ -14,8 +14,8 @@ namespace cobnut {
 
 class HashBuilder {
  public:
-  // `heap` belongs to the keyspace that will store the hash.
-  HashBuilder(CollectionHeap& heap, const HashLimits& limits);
+  // `keyspace` will store the hash.
+  HashBuilder(Keyspace& keyspace, const HashLimits& limits);
   ~HashBuilder();
   HashBuilder(const HashBuilder&) = delete;
   HashBuilder& operator=(const HashBuilder&) = delete;
@@ -27,18 +27,20 @@ class HashBuilder {
   // MemberTable::Forecast.
   MemberTable& make_table();
   size_t size() const;
-  // Returns the hash for Keyspace::put(). A listpack is a view into the builder. The builder owns a
+  // Returns the hash for Keyspace::put(). A packed one is a view into the builder. The builder owns a
   // table until the caller calls stored() after a successful put().
-  // REQUIRES: size() > 0.
-  Value value() const;
+  // REQUIRES: size() > 0, and no field is added afterwards.
+  Value value();
   void stored() { table_ = nullptr; }
 
  private:
-  CollectionHeap& heap_;
+  Keyspace& keyspace_;
   const HashLimits limits_;
-  std::string pack_;
-  listpack::EntrySet fields_;     // finds duplicate fields in pack_
-  MemberTable* table_ = nullptr;  // nullptr while the hash is the listpack in pack_
+  // A packed hash. It gets its layout and its earliest deadline only from value().
+  std::string blob_;
+  size_t bytes_ = sizeof(PackedHashHeader);  // the part of blob_ that is in use
+  listpack::EntrySet fields_;                // finds duplicate fields in blob_
+  MemberTable* table_ = nullptr;             // nullptr while the hash is packed
 };
 
 }  // namespace cobnut

@@ -148,7 +148,7 @@ void run_random(const HashLimits& limits, bool deadlines, size_t names, uint64_t
 }  // namespace
 
 TEST_CASE("random operations on a hash against a model") {
-  run_random({.fields = 100'000, .text_bytes = 1 << 20}, false, 60, 1);  // stays a listpack
+  run_random({.fields = 100'000, .text_bytes = 1 << 20}, false, 60, 1);  // stays packed
   run_random({.fields = 0, .text_bytes = 64}, false, 300, 2);            // always a table
   run_random({.fields = 20, .text_bytes = 64}, false, 60, 3);
   run_random({.fields = 20, .text_bytes = 64}, true, 60, 4);
@@ -166,7 +166,7 @@ TEST_CASE("the form changes at the limits, and never back") {
   set("a", "1");
   set("b", "2");
   set("c", "0123456789");
-  CHECK(s.find()->encoding() == Encoding::kListpack);
+  CHECK(s.find()->encoding() == Encoding::kPackedHash);
   CHECK(s.view().is_packed());
   set("d", "4");
   CHECK(s.find()->encoding() == Encoding::kHashtable);
@@ -175,7 +175,13 @@ TEST_CASE("the form changes at the limits, and never back") {
   CHECK(!s.view().is_packed());
   CHECK(text_of(*s.view().value("c")) == "0123456789");
   s.keyspace.remove(0, s.key, s.find(), Event::kDel);
+  set("a", "0123456789");
+  CHECK_FALSE(s.find()->hash_header().is_hashtable);
   set("a", "0123456789a");
+  set("a", "1");
+  REQUIRE(s.view().is_packed());
+  CHECK(s.find()->hash_header().is_hashtable);
+  set("b", std::string(4096, 'v'));
   CHECK(s.find()->encoding() == Encoding::kHashtable);
 }
 
@@ -189,16 +195,19 @@ TEST_CASE("a hash built of its elements is what the commands would have made") {
     Encoding encoding;
   };
   constexpr size_t kNever = SIZE_MAX;
-  const Case cases[] = {
-      {1, kNever, kNever, Encoding::kListpack},   {20, kNever, kNever, Encoding::kListpack},
-      {21, kNever, kNever, Encoding::kHashtable}, {1000, kNever, kNever, Encoding::kHashtable},
-      {5, 3, kNever, Encoding::kHashtable},       {5, kNever, 2, Encoding::kHashtable}};
+  const Case cases[] = {{1, kNever, kNever, Encoding::kPackedHash},
+                        {20, kNever, kNever, Encoding::kPackedHash},
+                        {21, kNever, kNever, Encoding::kHashtable},
+                        {1000, kNever, kNever, Encoding::kHashtable},
+                        {5, 3, kNever, Encoding::kPackedHash},
+                        {5, kNever, 2, Encoding::kPackedHash},
+                        {21, 3, 2, Encoding::kHashtable}};
   for (const Case& each : cases) {
     CAPTURE(each.fields);
     Shard s;
     Fields model;
     {
-      HashBuilder hash(s.keyspace.heap(), kLimits);
+      HashBuilder hash(s.keyspace, kLimits);
       for (size_t i = 0; i < each.fields; i++) {
         const std::string field = i % 2 == 0 ? std::to_string(i) : "f" + std::to_string(i);
         const std::string value(i == each.long_value_at ? 65 : i % 10, 'v');
@@ -208,9 +217,9 @@ TEST_CASE("a hash built of its elements is what the commands would have made") {
         model[field] = {value, deadline_ms};
       }
       CHECK(hash.size() == each.fields);
-      CHECK(hash.value().encoding == each.encoding);
-      REQUIRE(s.keyspace.put(0, s.key, {}, hash.value(), kNoExpiry, Event::kRestore) ==
-              WriteResult::kOk);
+      const Value value = hash.value();
+      CHECK(value.encoding == each.encoding);
+      REQUIRE(s.keyspace.put(0, s.key, {}, value, kNoExpiry, Event::kRestore) == WriteResult::kOk);
       hash.stored();
     }
     check_same(s, model);
@@ -222,7 +231,7 @@ TEST_CASE("a hash built of its elements is what the commands would have made") {
   }
   Shard s;
   {
-    HashBuilder given_up(s.keyspace.heap(), {.fields = 0, .text_bytes = 64});
+    HashBuilder given_up(s.keyspace, {.fields = 0, .text_bytes = 64});
     for (int i = 0; i < 1000; i++) given_up.add(std::to_string(i), "v");
   }
   while (s.keyspace.upkeep().run(1'000'000)) {
@@ -234,7 +243,7 @@ TEST_CASE("a large hash goes at once and is freed in slices") {
   Shard s;
   constexpr size_t kFields = 100'000;
   {
-    HashBuilder hash(s.keyspace.heap(), {.fields = 512, .text_bytes = 64});
+    HashBuilder hash(s.keyspace, {.fields = 512, .text_bytes = 64});
     for (size_t i = 0; i < kFields; i++) hash.add("field" + std::to_string(i), "value");
     REQUIRE(s.keyspace.put(0, s.key, {}, hash.value(), kNoExpiry, Event::kRestore) ==
             WriteResult::kOk);

@@ -65,6 +65,24 @@ inline void write_header(char* pack, size_t bytes, size_t count) {
 }
 }  // namespace internal
 
+// These two write a listpack into a buffer that is large enough. The first entry begins at
+// kHeaderBytes. REQUIRES: `value` is an integer if Value::parse() would make it one.
+[[gnu::always_inline]] inline char* write_entry(char* to, const Value& value) {
+  if (value.is_integer) return Element(value.integer).write(to);
+  const size_t size = value.bytes.size();
+  if (size == 0 || size >= 64) return Element(value.bytes).write(to);
+  to[0] = static_cast<char>(0x80 | size);
+  memcpy(to + 1, value.bytes.data(), size);
+  to[1 + size] = static_cast<char>(1 + size);
+  return to + size + 2;
+}
+inline Bytes finish(char* pack, char* entries_end, size_t count) {
+  *entries_end = kEnd;
+  const auto bytes = static_cast<size_t>(entries_end + 1 - pack);
+  internal::write_header(pack, bytes, count);
+  return {pack, bytes};
+}
+
 // Overwrites the storage with a new listpack that holds the entries of `source`.
 template <Storage S, Source T>
 [[nodiscard]] bool create(S& storage, const T& source) {

@@ -1,5 +1,5 @@
 // A listpack stores elements one after another in contiguous bytes. It is the compact encoding of
-// lists, hashes, sets and sorted sets, and DUMP writes it too. The layout is that of Redis:
+// lists, sets and sorted sets. DUMP writes it too, also for hashes. The layout is that of Redis:
 //
 //   total bytes u32 LE | count u16 LE (65535: unknown) | entry ... | 0xFF
 //   entry: encoding, data | length of encoding and data (1 to 5 B, read from right to left)
@@ -26,6 +26,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/numbers.h"
+#include "base/text_or_integer.h"
 
 namespace cobnut::listpack {
 
@@ -39,19 +40,8 @@ constexpr size_t kCountUnknown = 65535;
 constexpr size_t kNone = 0;  // offset that means "no entry"
 constexpr char kEnd = '\xff';
 
-// An element that was read from a listpack. It is either a string or an integer.
-struct Value {
-  Bytes bytes;  // the string, which points into the listpack; unused if is_integer
-  int64_t integer = 0;
-  bool is_integer = false;
-
-  // Returns the element as text. An integer is formatted into `buffer`, which needs kIntTextMax
-  // bytes.
-  Bytes text(char* buffer) const {
-    if (!is_integer) return bytes;
-    return {buffer, format_int(integer, buffer)};
-  }
-};
+// An element that was read from a listpack. A string points into the listpack.
+using Value = TextOrInteger;
 // Compares the element's text with `text` bytewise, and returns < 0, 0 or > 0 as memcmp does.
 int compare(const Value& value, Bytes text);
 
@@ -66,13 +56,6 @@ constexpr size_t integer_entry_bytes(int64_t integer) {
 // Returns the size of the whole entry for a non-integer text of `size` bytes. The result exceeds
 // kBytesMax if `size` exceeds kTextMax.
 size_t text_entry_bytes(size_t size);
-
-// A quick filter that returns false only if `text` cannot be a decimal integer in Redis's canonical
-// form.
-inline bool may_be_integer(Bytes text) {
-  return text.size() - 1 < kIntTextMax && static_cast<unsigned char>(text[0]) <= '9' &&
-         static_cast<unsigned char>(text[text.size() - 1] - '0') <= 9;
-}
 
 // An encoded element, ready to be written to a listpack or searched for in one. It points into the
 // text from which it was made.

@@ -24,7 +24,7 @@ Element element_of(const SetText& text) {
 
 // An intset takes integers only, and knows them only when they are marked.
 SetText typed(const SetText& member) {
-  if (member.is_integer || !listpack::may_be_integer(member.bytes)) return member;
+  if (member.is_integer || !may_be_integer(member.bytes)) return member;
   SetText text = member;
   if (const std::optional<int64_t> integer = parse_int(member.bytes)) {
     text.integer = *integer;

@@ -61,7 +61,7 @@ bool fields_are(const Master& master, std::span<const Bytes> pairs) {
 // -- what a listpack would take
 
 std::optional<int64_t> integer_of(Bytes text) {
-  return listpack::may_be_integer(text) ? parse_int(text) : std::nullopt;
+  return may_be_integer(text) ? parse_int(text) : std::nullopt;
 }
 size_t name_pack_bytes(Bytes name) {
   const std::optional<int64_t> integer = integer_of(name);

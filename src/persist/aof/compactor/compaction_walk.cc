@@ -308,7 +308,7 @@ uint64_t CompactionWalk::estimate(const Entry& entry) {
     return others + cold_documents_.estimate(home(), entry);
   if (entry.type() == Type::kJson) return others + json::estimate_text_size(json::root_of(entry));
   const Collection* const collection = entry.collection();
-  if (collection == nullptr) return others + entry.plain_size();
+  if (collection == nullptr) return others + entry.expanded_size();
   const double share =
       static_cast<double>(collection_record_bytes_) / static_cast<double>(collection_bytes_);
   return others + static_cast<uint64_t>(share * static_cast<double>(collection->bytes()));
