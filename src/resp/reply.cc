@@ -108,8 +108,15 @@ void Reply::bulk(Bytes bytes, Loan loan) {
 }
 
 void Reply::bulk_integer(int64_t value) {
-  char digits[kDigitsMax];
-  bulk({digits, static_cast<size_t>(put_signed(digits, value) - digits)});
+  constexpr int64_t kTenDigits = 1'000'000'000;
+  char* const to = out_.reserve(5 + kDigitsMax + 2);
+  if (to == nullptr) return;
+  // The digits are written first, since the length before them has one digit or two.
+  char* const digits = to + (value < kTenDigits && value > -kTenDigits / 10 ? 4 : 5);
+  char* const end = put_signed(digits, value);
+  *to = '$';
+  line_end(put_unsigned(to + 1, static_cast<uint64_t>(end - digits)));
+  out_.commit(line_end(end));
 }
 
 void Reply::big_number(Bytes digits) {
