@@ -1,5 +1,7 @@
 // A large sorted set as a Collection: scans, prefetches, deadlines, freeing in slices, copies.
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "base/prefetch.h"
 #include "types/zset/sorted_set.h"
@@ -15,19 +17,29 @@ using zset::TreeNode;
 uint64_t SortedSet::scan(uint64_t cursor, size_t count, const Visit& visit) const {
   constexpr int kCursorShift = 16;  // a cursor is the top 48 bits of the hash
   std::vector<zset::MemberIndex::Candidate> candidates;
+  std::vector<std::pair<Location, Bytes>> members;
+  members.reserve(2 * zset::kLineEntries);
   uint64_t hash = cursor << kCursorShift;
   for (size_t seen = 0;;) {
     const uint64_t last = index_.line_of(hash, &candidates);
     for (const zset::MemberIndex::Candidate& candidate : candidates) prefetch_leaf(candidate.leaf);
+    // Each member is in another leaf, so all are prefetched before the first is read.
+    members.clear();
     for (const zset::MemberIndex::Candidate& candidate : candidates) {
       Leaf* leaf = leaf_at(candidate.leaf);
       zset::visit_tag(*leaf, candidate.tag, [&](uint32_t i) {
-        const uint64_t of_member = hash_of(zset::member_at(*leaf, i));
-        if (of_member < hash || of_member > last) return false;
-        visit({leaf, i});
-        seen++;
+        const Bytes member = zset::member_at(*leaf, i);
+        cobnut::prefetch(member.data());
+        cobnut::prefetch(leaf->scores() + i * sizeof(double));
+        members.emplace_back(Location{leaf, i}, member);
         return false;
       });
+    }
+    for (const auto& [location, member] : members) {
+      const uint64_t of_member = hash_of(member);
+      if (of_member < hash || of_member > last) continue;
+      visit(location);
+      seen++;
     }
     if (last == UINT64_MAX) return 0;
     hash = last + 1;
