@@ -13,9 +13,8 @@ namespace cobnut {
 // "*" is a special case: it also matches the empty name.
 struct ScanPattern {
   Bytes text = "*";
-  bool takes(Bytes name) const {
-    return (text.size() == 1 && text[0] == '*') || glob_match(text, name);
-  }
+  bool takes_all() const { return text.size() == 1 && text[0] == '*'; }
+  bool takes(Bytes name) const { return takes_all() || glob_match(text, name); }
 };
 
 struct ScanArguments {
@@ -24,6 +23,7 @@ struct ScanArguments {
   std::optional<Bytes> type;  // SCAN's TYPE
   bool no_values = false;     // HSCAN's NOVALUES, ZSCAN's NOSCORES
 
+  bool filters() const { return type || !pattern.takes_all(); }
   bool takes(Bytes key, Type its_type) const {
     return pattern.takes(key) && (!type || equal_ignore_case(*type, type_name(its_type)));
   }

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "command_api/scan_pace.h"
 #include "command_api/table.h"
 #include "executor/admission/client_memory.h"
 #include "executor/batch/shortcut.h"
@@ -53,6 +54,7 @@ bool Executor::run_turn(int64_t clock_ms) {
   server_.options.announce(home_.index);
   home_.counters.turns.add();
   active_ms_ = clock_ms;
+  ScanPace::begin_turn();
   home_.locks.set_clock(clock_ms);
   if (server_.cluster.has_bus()) home_.gate.begin_turn(clock_ms);
   if (server_.tracking.on()) server_.stores.guard_near_caches(clock_ms);

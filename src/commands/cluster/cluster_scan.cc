@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "command_api/scan_arguments.h"
+#include "command_api/scan_pace.h"
 #include "commands/cluster/slot_commands.h"
 #include "keyspace/table/scan.h"
 #include "server_state/cluster_cursor.h"
@@ -82,11 +83,14 @@ std::string scan_from(const Server& server, const ClusterScan& scan, const Clust
   const bool goes_on = scan_cursor_slot(cursor.inner) == cursor.slot &&
                        cursor.origin == origin_at(server, cursor.inner, end);
   const auto visit = [&](Bytes key, const Entry& entry) {
-    if (key_slot(key) < end && scan.options.takes(key, entry.type())) keys->push_back(key);
+    if (scan.options.takes(key, entry.type()) && key_slot(key) < end) keys->push_back(key);
   };
-  const uint64_t next = keyspace.reader(0).scan(
-      goes_on ? cursor.inner : scan_cursor_at(cursor.slot), scan.options.count, visit);
-  if (next != kScanEnd && scan_cursor_slot(next) < end)
+  uint64_t next = goes_on ? cursor.inner : scan_cursor_at(cursor.slot);
+  const auto is_in_run = [&] { return next != kScanEnd && scan_cursor_slot(next) < end; };
+  ScanPace pace(scan.options);
+  do next = keyspace.reader(0).scan(next, pace.step(), visit);
+  while (pace.goes_on(keys->size()) && is_in_run());
+  if (is_in_run())
     return ClusterCursor{origin_at(server, next, end), scan_cursor_slot(next), next}.text();
   if (slots.state(cursor.slot) == SlotState::kMigrating)
     return ClusterCursor{ClusterCursor::kForTarget, cursor.slot}.text();

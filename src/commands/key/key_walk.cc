@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "command_api/scan_arguments.h"
+#include "executor/locks/shard_guard.h"
 #include "keyspace/table/scan.h"
 #include "server_state/key_distribution.h"
 #include "server_state/server.h"
@@ -74,6 +75,29 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::
     }
   } while (cursor != kScanEnd && seen < count);
   return cursor;
+}
+
+bool read_next_shard(Context& cx, uint64_t first_cursor, uint64_t* cursor,
+                     const std::function<void(const Keyspace&)>& read) {
+  if (*cursor == kScanEnd) return false;
+  const ShardMap& shards = cx.server.shards;
+  size_t index = shard_of_cursor(*cursor, shards);
+  // A transaction or a script must keep what it has read (I53). An importing client sees expired
+  // keys only in the shards of its command.
+  const bool may_lock = !cx.client.never_waits && !cx.client.imports;
+  if (may_lock) {
+    const size_t next = EmptyShards(cx.server, cx.keys.db()).skip(index);
+    if (next != index) *cursor = scan_cursor_at(shards.first_slot(next));
+    if (next == shards.size()) return false;
+    index = next;
+  }
+  if (cx.keys.holds(index)) return read(shards[index]->keyspace), true;
+  const auto read_and_note_needs = [&](ShardGuard& guard) {
+    read(shards[index]->keyspace);
+    // The reply waits for what the command's own shards need, and now shows this one too (I28).
+    shards[shard_of_cursor(first_cursor, shards)]->log_needs.raise(guard.finish());
+  };
+  return may_lock && try_with_shard(cx.server, index, read_and_note_needs, {.keeps_slack = true});
 }
 
 }  // namespace cobnut

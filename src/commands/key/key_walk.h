@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 
 #include "command_api/command.h"
 #include "keyspace/keyspace.h"
@@ -22,5 +23,10 @@ void walk_useful_shards(const Server& server, int db, bool is_inner, Bytes curso
 // Walks on through the shards that are held, and skips empty ones where I53 allows it. Returns
 // the next cursor.
 uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::Visit& visit);
+// Calls `read` for the shard of `*cursor`, after it has moved the cursor past empty shards. If the
+// command does not hold that shard, it is locked only meanwhile. Returns false at the end of the
+// keys, or if the shard cannot be locked now. `first_cursor` is the one of the request.
+bool read_next_shard(Context& cx, uint64_t first_cursor, uint64_t* cursor,
+                     const std::function<void(const Keyspace&)>& read);
 
 }  // namespace cobnut

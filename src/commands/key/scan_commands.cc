@@ -1,4 +1,6 @@
 // Walks over the keys: KEYS, SCAN and RANDOMKEY.
+#include <forward_list>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -6,8 +8,10 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
+#include "command_api/scan_pace.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
+#include "commands/key/keys_task.h"
 #include "executor/batch/shortcut.h"
 #include "server_state/server.h"
 #include "server_state/slot_migrations.h"
@@ -21,6 +25,9 @@ void reply_keys(Context& cx, const std::vector<Bytes>& keys) {
 }
 
 void cmd_keys(Context& cx, Args args) {
+  const Shortcut* const shortcut = Shortcut::in_use();
+  if (shortcut != nullptr && shortcut->task_session() != nullptr)
+    return start_keys_task(cx, args, *shortcut->task_session());
   const ScanPattern pattern{args[1]};
   const HiddenSlots hidden(cx.server);
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
@@ -30,7 +37,7 @@ void cmd_keys(Context& cx, Args args) {
       if (pattern.takes(key) && !hidden.hides(key)) keys.push_back(key);
     });
   };
-  if (Shortcut::in_use() != nullptr) {
+  if (shortcut != nullptr) {
     cx.keys.held()->each(add_keys);
   } else {
     for (const Shard* shard : cx.keys.shards()) add_keys(*shard);
@@ -54,10 +61,22 @@ void cmd_scan(Context& cx, Args args) {
   constexpr size_t kUsualKeys = 32;  // the default COUNT, and the rest of the last line
   std::vector<Bytes> keys;
   keys.reserve(kUsualKeys);
-  const HiddenSlots hidden(cx.server);
-  const uint64_t next = walk_keys(cx, *cursor, options.count, [&](Bytes key, const Entry& entry) {
+  HiddenSlots hidden(cx.server);
+  ScanPace pace(options);
+  uint64_t next = walk_keys(cx, *cursor, pace.step(), [&](Bytes key, const Entry& entry) {
     if (options.takes(key, entry.type()) && !hidden.hides(key)) keys.push_back(key);
   });
+  std::forward_list<std::string> copies;  // Further shards are unlocked before the reply.
+  const auto add_copy = [&](Bytes key, const Entry& entry) {
+    if (options.takes(key, entry.type()) && !hidden.hides(key))
+      keys.push_back(copies.emplace_front(key));
+  };
+  const auto step = [&](const Keyspace& keyspace) {
+    hidden = HiddenSlots(cx.server);  // An import may have begun before this shard was locked.
+    next = keyspace.reader(cx.keys.db()).scan(next, pace.step(), std::cref(add_copy));
+  };
+  while (pace.goes_on(keys.size()) && read_next_shard(cx, *cursor, &next, std::cref(step)))
+    continue;
   reply_scan_cursor(cx, next);
   reply_keys(cx, keys);
 }

@@ -1,6 +1,7 @@
 // Sets: members added, removed, looked up and listed. Redis 7.0.15's replies and error texts.
 #include "command_api/changes/effects.h"
 #include "command_api/scan_arguments.h"
+#include "command_api/scan_pace.h"
 #include "commands/families.h"
 #include "commands/set/set_support.h"
 
@@ -144,7 +145,7 @@ void cmd_sscan(Context& cx, Args args) {
   if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNone, &options)) return;
   std::vector<SetMember> members;
   const uint64_t next =
-      set_view(cx, *entry).scan(*cursor, options.count, [&](const SetMember& member) {
+      scan_members(set_view(cx, *entry), *cursor, options, members, [&](const SetMember& member) {
         char digits[kIntTextMax];
         if (options.pattern.takes(member.text(digits))) members.push_back(member);
       });

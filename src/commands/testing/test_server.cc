@@ -11,6 +11,7 @@
 #include "base/numbers.h"
 #include "clients/transaction.h"
 #include "command_api/changes/effects.h"
+#include "command_api/scan_pace.h"
 #include "executor/call.h"
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
@@ -132,6 +133,7 @@ std::vector<std::string> split_line(std::string_view line) {
 
 TestServer::TestServer(uint32_t shards)
     : server(Options{}, 1), session(test_client(server)), table_(command_families()) {
+  ScanPace::begin_turn(0);  // An earlier test with a loop may have left some time.
   set_command_table(&table_);
   server.side_data.add(std::make_unique<OutboxData>(server));
   search_service::install(server);

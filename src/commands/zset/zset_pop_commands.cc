@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
+#include "command_api/scan_pace.h"
 #include "commands/families.h"
 #include "commands/repeated_draws.h"
 #include "commands/zset/zset_commands.h"
@@ -239,9 +240,10 @@ void cmd_zscan(Context& cx, Args args) {
     double score;
   };
   std::vector<Seen> seen;  // their number comes first in the reply
-  const uint64_t next = zset->scan(*cursor, options.count, [&](Bytes member, double score) {
-    if (options.pattern.takes(member)) seen.push_back({std::string(member), score});
-  });
+  const uint64_t next =
+      scan_members(*zset, *cursor, options, seen, [&](Bytes member, double score) {
+        if (options.pattern.takes(member)) seen.push_back({std::string(member), score});
+      });
   reply_scan_cursor(cx, next);
   cx.reply.array(seen.size() * (options.no_values ? 1 : 2));
   char digits[kDoubleTextMax];

@@ -48,9 +48,8 @@ bool Shortcut::prepare(const Request& request) {
   const Client& client = request.session->client;
   if (client.imports) return false;  // it sees the keys that have expired too
   if (spec.flags & kDrawsKey) return draw_key(spec, client.db);
-  if (!share_first_shard()) return false;
-  if (spec.flags & kListsKeys) return lock_shards_with_keys(spec, client.db);
-  return count_keys(spec, client.db);
+  if (spec.flags & kListsKeys) return prepare_listing(spec, *request.session);
+  return share_first_shard() && count_keys(spec, client.db);
 }
 
 bool Shortcut::share_first_shard() {
@@ -94,10 +93,15 @@ bool Shortcut::draw_key(const CommandSpec& spec, int db) {
 
 // If the shards have as many keys as the database, no other shard has one. They are only shared
 // until that is known, since no count is exact while a shard is held exclusively.
-bool Shortcut::lock_shards_with_keys(const CommandSpec& spec, int db) {
+bool Shortcut::prepare_listing(const CommandSpec& spec, Session& session) {
+  const int db = session.client.db;
   const size_t shards = server_.shards.size();
   KeyDistribution spread(server_, db);
-  if (spread.total() > shards / 2) return false;
+  if (spread.total() >= kTaskKeysMin && session.info().home != nullptr) {
+    task_session_ = &session;
+    return true;
+  }
+  if (spread.total() > shards / 2 || !share_first_shard()) return false;
   std::vector<size_t> shared;
   uint64_t keys = 0;
   for (size_t i = spread.next_with_keys(0); i < shards; i = spread.next_with_keys(i + 1)) {

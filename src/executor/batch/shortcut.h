@@ -2,7 +2,8 @@
 //
 //   DBSIZE      takes the exact sum of the shards' counters
 //   RANDOMKEY   picks a shard, weighted by its number of keys, and takes a shared lock on it
-//   KEYS        locks only the shards that have keys, if these are few
+//   KEYS        locks only the shards that have keys, if these are few. Over many keys it
+//               becomes a task, which locks shards by itself
 //
 // Everything is decided before the command runs, so nothing has to be undone. If the shortcut
 // fails, the command locks all shards. Transactions and scripts never try it.
@@ -37,24 +38,31 @@ class Shortcut {
     in_use_ = nullptr;
   }
 
-  // -- Results for the command. With kListsKeys, all keys are in the shards of Keys::held().
+  // -- Results for the command
   // Returns the shortcut of the running command, or nullptr if that command holds all shards.
   static const Shortcut* in_use() { return in_use_; }
   uint64_t count() const { return count_; }  // number of keys, for a command with kCountsKeys
   // Returns the random key for a command with kDrawsKey, or nullopt if the database is empty.
   const std::optional<std::string>& key() const { return key_; }
+  // Returns the session of a command with kListsKeys that must run as a task. With nullptr,
+  // all keys are in the shards of Keys::held().
+  Session* task_session() const { return task_session_; }
+
+  // From this many keys on, KEYS is a task. Fewer take less than a millisecond.
+  static constexpr uint64_t kTaskKeysMin = 10'000;
 
  private:
   bool prepare(const Request& request);
   bool share_first_shard();
   bool count_keys(const CommandSpec& spec, int db);
   bool draw_key(const CommandSpec& spec, int db);
-  bool lock_shards_with_keys(const CommandSpec& spec, int db);
+  bool prepare_listing(const CommandSpec& spec, Session& session);
 
   static inline constinit thread_local const Shortcut* in_use_ = nullptr;
 
   Server& server_;
   BatchLocks& locks_;
+  Session* task_session_ = nullptr;
   uint64_t count_ = 0;
   std::optional<std::string> key_;
 };

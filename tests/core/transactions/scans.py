@@ -1,11 +1,16 @@
-"""Walks over the keys beside transactions and scripts, while most shards are empty."""
-from tests.harness import Client, Fixture
+"""Walks over the keys beside transactions, scripts and writers."""
+from tests.harness import Client, Fixture, until
+from tests.harness.marks import unsanitized
 
 from .paused import NEVER_BUSY, paused
 
 MANY_SHARDS = ["--shards", 512, *NEVER_BUSY]
 COUNT = ("local function count() local cursor, keys = '0', 0 repeat local page = redis.call('SCAN', cursor) "
          "cursor, keys = page[1], keys + #page[2] until cursor == '0' return keys end ")
+# A scan, its options, and the commands that add and remove what it walks over.
+FILTERED_SCANS = [("SCAN", "TYPE string", "SET {} v", "DEL {}"), ("SSCAN s", "", "SADD s {}", "SREM s {}"),
+                  ("HSCAN h", "NOVALUES", "HSET h {} v", "HDEL h {}"),
+                  ("ZSCAN z", "NOSCORES", "ZADD z 1 {}", "ZREM z {}")]
 
 
 def rest_of_scan(client: Client, page: list, before: tuple = ("SCAN",), after: tuple = ()) -> list[bytes]:
@@ -74,3 +79,57 @@ def test_scan_in_transaction(fixture: Fixture) -> None:
                 ((cursor, keys),) = scanner.call_all([("MULTI",), ("SCAN", 0), ("EXEC",)])[-1]
                 assert cursor != b"0" or len(keys) == 1
             assert {writer.read() for _ in renames} == {b"OK"}
+
+
+def test_filtered_scans_while_tables_grow(fixture: Fixture) -> None:
+    """A walk with a filter finds all that was there all the time, while a writer adds and removes others."""
+    wanted = {b"wanted:%d" % number for number in range(200)}
+    for shards in (1, 2048):
+        with fixture.running(["--threads", 2, "--shards", shards, "--hash-max-listpack-entries", 8]) as node:
+            writer, scanner = node.client(), node.client()
+            for scan, options, add, remove in FILTERED_SCANS:
+                writer.ok("FLUSHALL")
+                writer.call_all([add.format(name.decode()).split() for name in wanted])
+                cursor, found, calls = b"0", set(), 0
+                while cursor != b"0" or calls == 0:
+                    numbers = range(200 * calls, 200 * (calls + 1) if calls < 60 else 0)
+                    writes = [*(add.format(number).split() for number in numbers),
+                              *(remove.format(number // 2).split() for number in numbers[::4])]
+                    writer.send_requests(writes)
+                    cursor, page = scanner.call(*scan.split(), cursor, *options.split(), "MATCH", "w*", "COUNT", 2)
+                    found.update(page)
+                    calls += 1
+                    for _ in writes:
+                        writer.read()
+                assert found == wanted, (shards, scan, found ^ wanted)
+
+
+@unsanitized
+def test_filtered_scans_go_on(fixture: Fixture) -> None:
+    """A call that finds nothing goes beyond COUNT and its shard. It may have no time left, so it is repeated."""
+    with fixture.running(["--shards", 16]) as node:
+        client = node.client()
+        for scan, options, add, _ in FILTERED_SCANS:
+            client.call_all([add.format(f"{number:x>100}").split() for number in range(8)])
+            until(f"{scan} ends in one call",
+                  lambda: client.call(*scan.split(), 0, *options.split(), "MATCH", "w*", "COUNT", 1) == [b"0", []])
+
+
+def test_keys_of_one_instant(fixture: Fixture) -> None:
+    """KEYS over many keys finds each token once, while another client renames them."""
+    tokens = range(50)
+    renames = [("RENAME", f"token:{token}:{turn}", f"token:{token}:{(turn + 1) % 20}")
+               for turn in range(20) for token in tokens]
+    with fixture.running(["--threads", 2, "--shards", 16]) as node:
+        writer, listers = node.client(), [node.client() for _ in range(20)]
+        writer.call("MSET", *range(30_000))
+        writer.call_all([("SET", f"token:{token}:0", "v") for token in tokens])
+        for count in (1, 1, 2, 4, len(listers)):
+            for lister in listers[:count]:
+                lister.send_requests([("KEYS", "token:*")] * 2)
+            for first in range(0, len(renames), 20):
+                writer.call_all(renames[first:first + 20])
+            for lister in listers[:count] * 2:
+                assert sorted(int(key.split(b":")[1]) for key in lister.read()) == list(tokens)
+        listers[0].send_requests([("KEYS", "none")] * 1000)  # The server must also stop amid them.
+        assert listers[0].read() == []
