@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "command_api/scan_arguments.h"
+#include "command_api/scan_pace.h"
 #include "commands/families.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
@@ -168,7 +169,7 @@ void cmd_hscan(Context& cx, Args args) {
   if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNoValues, &options)) return;
   std::vector<HashField> fields;  // their number goes ahead of them: an allocation, O(COUNT)
   const uint64_t next =
-      hash_view(cx, *entry).scan(*cursor, options.count, [&](const HashField& each) {
+      scan_members(hash_view(cx, *entry), *cursor, options, fields, [&](const HashField& each) {
         char digits[kIntTextMax];
         if (options.pattern.takes(each.field.text(digits))) fields.push_back(each);
       });
