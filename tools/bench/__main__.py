@@ -31,7 +31,7 @@ from tests.harness import ROOT, resp
 from .clients import load
 from .clients.load import CLIENTS, LOAD_CORE, SERVER_CORE, R
 from .clients.log_writes import Writer
-from .compare import comparison
+from .compare import comparison, pogocache
 from .compare.run import Run
 from .kinds import Kind, Metered, cobnut, fetched_valkey, key
 from .report import pages, judged
@@ -322,6 +322,7 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
     words += [f"--rows {row or options.rows}"] if options.rows else []
     words += [f"{option} /path/to/{os.path.basename(path)}"
               for option, path in (("--peer", options.peer), ("--json-module", options.json_module)) if path]
+    words += ["--pogocache /path/to/pogocache"] if options.pogocache else []
     words += ["--pgvector /path/to/bin"] if options.pgvector else []
     words += ["--tier-floor /path/to/floor"] if options.tier_floor else []
     words += ["--caffeine /path/to/caffeine"] if options.caffeine else []
@@ -347,6 +348,10 @@ def compare_commands(options: argparse.Namespace, run: Run) -> None:
 
 def compare(options: argparse.Namespace) -> None:
     run = run_of(options, options.compare)
+    if options.pogocache:
+        rows = {pages.POGOCACHE: functools.partial(pogocache.measure, options.pogocache)}
+        placed_rows(options).run(pages.PAGES[0], rows, run)
+        return
     if has_only(options, "commands", "costs"):
         compare_commands(options, run)
         return
@@ -393,6 +398,8 @@ def check_trace_options(parser: argparse.ArgumentParser, options: argparse.Names
 def check_command_options(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
     if options.rows and not options.compare and any(is_wanted(options, row) for row in COMMAND_ROWS):
         parser.error("the rows commands and costs need --compare")
+    if options.pogocache and (options.rows or not options.compare or not os.path.isfile(options.pogocache)):
+        parser.error("--pogocache needs the path of a program and --compare, and takes no --rows")
     if options.examples and (options.rows != command_rows.NAME or options.write_docs):
         parser.error("--examples needs `--rows commands`, and takes no --write-docs")
     try:
@@ -411,6 +418,8 @@ def parse_options() -> argparse.Namespace:
                         help="the module that --peer loads for the rows json; without it they have no peer")
     parser.add_argument("--pgvector", default="", metavar="FOLDER",
                         help="the programs of a PostgreSQL with pgvector, as a peer of the rows search")
+    parser.add_argument("--pogocache", default="", metavar="PROGRAM",
+                        help="with --compare: measures only GET and SET, beside this server too")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the documents of the rows search")
     parser.add_argument("--tier-floor", default="", metavar="PROGRAM",
                         help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")

@@ -35,10 +35,10 @@ PLOTTED = [Command("GET, no pipeline", GET, 1, 16_000, UNPIPELINED),
            Command("SET, no pipeline", SET, 1, 16_000, UNPIPELINED),
            Command("GET, pipeline depth 16", GET, 16, 160_000, PIPELINED),
            Command("SET, pipeline depth 16", SET, 16, 160_000, PIPELINED)]
-OTHER_CLIENTS = [Command("GET, pipeline depth 100", GET, 100, 200_000, DEEP),
-                 Command("SET, pipeline depth 100", SET, 100, 200_000, DEEP),
-                 Command("GET, one client, no pipeline", GET, 1, 3000, ALONE, 1),
-                 Command("a new connection with one GET", ["-k", "0", *GET], 1, 600, ALONE, 1)]
+DEEP_PIPELINES = [Command("GET, pipeline depth 100", GET, 100, 200_000, DEEP),
+                  Command("SET, pipeline depth 100", SET, 100, 200_000, DEEP)]
+ONE_CLIENT = [Command("GET, one client, no pipeline", GET, 1, 3000, ALONE, 1),
+              Command("a new connection with one GET", ["-k", "0", *GET], 1, 600, ALONE, 1)]
 DATA_TYPES = [
     Command("INCR", ["INCR", f"counter:{R}"], 16, 96_000, Limits(0.70, 0.60)),
     Command("MSET of 10 keys", ["MSET", *SET[1:] * 10], 16, 16_000),
@@ -86,7 +86,7 @@ def strings(run: Run) -> list[Table]:
             cpu_us, per_second = speeds(run, servers, command, 2 * run.turns)
             cpu.append(Figure(command.case, cpu_us, command.limits, in_plot=True))
             throughput.append(Figure(command.case, per_second))
-        cpu += [cpu_figure(run, servers, command) for command in OTHER_CLIENTS]
+        cpu += [cpu_figure(run, servers, command) for command in DEEP_PIPELINES + ONE_CLIENT]
         for size in large.SIZES:  # last, because they replace some of the small values
             for server in servers:
                 server.load_strings(size.keys, size.value_bytes)

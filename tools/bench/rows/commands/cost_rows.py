@@ -12,7 +12,7 @@ from ...compare.run import VALUE_BYTES, Run
 from ...kinds import Kind
 from ...report.figures import LEAST, Figure, Limits, Result, Table
 from .. import log_rows, tls
-from . import second_thread
+from . import prefix_rows, second_thread
 
 INSTRUCTIONS = {"get": Limits(1100, 900, is_ratio=False), "set": Limits(1300, 1100, is_ratio=False)}
 FSYNC_LIMITS, HANDSHAKE_LIMITS = Limits(1.5, 1.0), Limits(1.0, LEAST)
@@ -61,7 +61,10 @@ def handshakes(run: Run) -> Result:
 
 ROWS: dict[str, Callable[[Run], Result]] = {
     "costs_instructions": instructions,
+    "costs_scan": prefix_rows.scans,
+    "costs_keys": prefix_rows.keys,
     "costs_threads": second_thread.measure,
+    "costs_scripts": second_thread.short_scripts,
     "costs_fsync": fsync,
     "costs_handshakes": handshakes,
 }

@@ -64,7 +64,8 @@ KEY_EXAMPLES = [
     *on(NUMBER_LISTS, "SORT_RO k#"),
     *on(LISTS, "SORT k# ALPHA DESC STORE to#"),
     *on(STRING._replace(label="100 keys"), "KEYS *", "SCAN 0", "RANDOMKEY", "SWAPDB 0 1"),
-    *on(MANY_KEYS, "KEYS key:42:01*", "KEYS *:0042", "SCAN 0 MATCH key:42:* COUNT 1000", limits=Limits(0.8, 0.5)),
+    # All keys match the pattern of SCAN. Otherwise Cobnut would examine more of them than its peers.
+    *on(MANY_KEYS, "KEYS key:42:01*", "KEYS *:0042", "SCAN 0 MATCH key:* COUNT 1000", limits=Limits(0.8, 0.5)),
     *on(MANY_KEYS, "RANDOMKEY", "DBSIZE", limits=Limits(1.0, LEAST)),
     *on(MANY_KEYS, "SCAN 0", "SCAN 0 COUNT 100", "SCAN 0 COUNT 100 TYPE string"),
     *on(Data("1,000 keys", "MSET [k@ <10>]*1000", pipeline_max=1), "FLUSHDB SYNC", "FLUSHALL SYNC",

@@ -14,7 +14,8 @@ from ...clients import load
 from ...clients.log_writes import LOG
 from ...compare.run import Run
 from ...kinds import Metered
-from ...report.figures import Figure, Limits, Result, Table
+from ...report.figures import Figure, Limits, Result, Table, at_most
+from .. import cores
 from ..cores import PARALLEL_SCRIPTS, SHARED_WRITES, Gains
 from .data import NOTHING
 from .example import encoded
@@ -25,6 +26,9 @@ CONNECTIONS, PIPELINE, DISTINCT_PIPELINES = 8, 500, 64
 KEYS = 100_000
 RUN_MS = 200
 NUMBER = "NNNNNN"  # each becomes a random number below KEYS
+COLUMNS = ["2 threads against 1", "1 thread", "2 threads"]
+SHORT_SCRIPTS = {"proven": "return redis.call('INCR', KEYS[1])", "serial": cores.INCR}
+SHORT_SCRIPT_MUST = 1.3
 
 
 class Load(NamedTuple):
@@ -89,5 +93,16 @@ def figure(run: Run, each: Load) -> Figure:
 
 def measure(run: Run) -> Result:
     figures = [figure(run, each) for each in LOADS]
-    columns = ["2 threads against 1", "1 thread", "2 threads"]
-    return Result(Table("", "operations per second", figures, columns), figures)
+    return Result(Table("", "operations per second", figures, COLUMNS), figures)
+
+
+def short_scripts(run: Run) -> Result:
+    """Here the client is redis-benchmark, which competes with the server for its cores."""
+    figures = []
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", n])) for n in (1, 2)]
+        for case, script in SHORT_SCRIPTS.items():
+            command = cores.EVAL._replace(case=case, words=["EVAL", script, *cores.EVAL.words[2:]])
+            one, two = cores.cpu_us(run, servers, command, None)
+            figures.append(Figure(case, [two / one, one, two], at_most(SHORT_SCRIPT_MUST)))
+    return Result(Table("", f"µs of server CPU per {cores.EVAL.case}", figures, COLUMNS), figures)

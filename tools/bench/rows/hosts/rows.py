@@ -9,6 +9,7 @@ from .setting import Setting
 PAGE = "docs/benchmarks/large-hosts.md"
 ROWS: dict[str, Callable[[Setting], Result]] = {
     "hosts_peers": shard_rows.beside_peers,
+    "hosts_values": shard_rows.tight_values,
     "hosts_commands": shard_rows.strings,
     "hosts_features": shard_rows.features,
     "hosts_idle": thread_rows.idle,

@@ -26,7 +26,11 @@ OF_SHARDS = {1024: (1.35, 1.15), 4096: (1.7, 1.3)}
 OF_FEATURES = (1.5, 1.2)
 # A deep pipeline keeps the kernel's part small, which would hide the cost of shards.
 STRINGS = [Command("GET", GET, 64, 64_000, clients=1), Command("SET", SET, 64, 64_000, clients=1),
-           Command("MGET of 10", ["MGET", *GET[1:] * 10], 64, 12_800, clients=1)]
+           Command("MGET of 10", ["MGET", *GET[1:] * 10], 64, 12_800, clients=1),
+           Command("EXISTS", ["EXISTS", GET[1]], 64, 64_000, clients=1),
+           # These come last, because they leave TTLs.
+           Command("SETEX", ["SETEX", GET[1], "100000", VALUE], 64, 64_000, clients=1),
+           Command("EXPIRE", ["EXPIRE", GET[1], "100000"], 64, 64_000, clients=1)]
 WRITES = 48_000  # of one run
 DOCUMENTS_PER_TAG = 10
 
@@ -172,3 +176,18 @@ def beside_peers(setting: Setting) -> Result:
              for each in figures]
     return Result(Table("", f"one thread, {run.keys:,} keys", shown, columns),
                   [figure._replace(limits=Limits(1, LEAST)) for figure in figures])
+
+
+def tight_values(setting: Setting) -> Result:
+    """The peers waste little at this size, so the memory that each shard has begun to fill decides."""
+    ours, *peers = setting.run.kinds
+    value_bytes, figures = 1500, []
+    kinds = kinds_of(setting.run, [ours.default_shards(cores) for cores in (1, 2, max(CORES))])
+    for keys in (setting.run.keys // 20, setting.run.keys // 4):
+        say(f"{keys:,} keys")
+        theirs = [memory.bytes_per_key(peer, keys, value_bytes) for peer in peers]
+        figures += [Figure(f"{keys:,} keys, {kind.shards:,} stripes",
+                           [memory.bytes_per_key(kind, keys, value_bytes), *theirs], Limits(1, LEAST))
+                    for kind in kinds]
+    heading = f"bytes of resident memory per key, {value_bytes:,}-byte values"
+    return Result(Table("", heading, figures, [kind.name for kind in setting.run.kinds]), figures)
