@@ -52,7 +52,8 @@ class KeyRecords {
   void write_to(Writer& out) const;  // with its long texts compressed, if they are to be
 
  private:
-  friend class SlicedRecord;
+  friend class SlicedBlocks;
+  friend class SlicedMembers;
 
   void begin_key(Bytes key, const Entry& entry, const AccessHistory& use);
 

@@ -1,6 +1,9 @@
 // Lists: their nodes are listpacks, as Redis's are, and are written as they stand.
+#include <vector>
+
 #include "rdb/codec.h"
 #include "rdb/elements.h"
+#include "rdb/outline.h"
 #include "types/list/list_builder.h"
 #include "types/list/list_value.h"
 
@@ -12,20 +15,20 @@ void save_node(Writer& out, listpack::View pack) {
   out.text(pack.pack());
 }
 
+const ListNode& node_at(const char* block) { return *reinterpret_cast<const ListNode*>(block); }
+size_t node_bytes(const char* block) { return node_at(block).block_bytes; }
+void fill_node(Writer& out, const Gap& gap) { save_node(out, node_at(gap.block).view()); }
+constexpr Gap::Form kNodeGap{node_bytes, fill_node};
+
 bool save_list(Writer& out, const Entry& entry, int64_t) {
-  out.type(ValueType::kListQuicklist2);
-  const auto* list = static_cast<const List*>(entry.collection());
-  if (list == nullptr) {
+  if (const Collection* const list = entry.collection()) {
+    out.expect(list->bytes());
+    outline_list(out, *list, [&out](const Gap& gap) { gap.fill(out); });
+  } else {
+    out.type(ValueType::kListQuicklist2);
     out.length(1);
     save_node(out, listpack::View(entry.bytes()));
-    return true;
   }
-  uint64_t nodes = 0;
-  for (ListNode* node = list->first(); node != nullptr; node = list->next(node)) nodes++;
-  out.expect(list->bytes());
-  out.length(nodes);
-  for (ListNode* node = list->first(); node != nullptr; node = list->next(node))
-    save_node(out, node->view());
   return true;
 }
 
@@ -49,6 +52,16 @@ bool load_list(Reader& in, ValueType type, const Options& options, Loaded& loade
 }
 
 }  // namespace
+
+void outline_list(Writer& out, const Collection& value, const AtGap& at_gap) {
+  const auto& list = static_cast<const List&>(value);
+  std::vector<const char*> nodes;  // a second walk would miss the cache at each node again
+  for (ListNode* node = list.first(); node != nullptr; node = list.next(node))
+    nodes.push_back(reinterpret_cast<const char*>(node));
+  out.type(ValueType::kListQuicklist2);
+  out.length(nodes.size());
+  for (const char* node : nodes) at_gap({&kNodeGap, node});
+}
 
 const Codec kListCodec = {
     .type = Type::kList,

@@ -1,162 +1,58 @@
 #include "rdb/sliced_record.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/clock.h"
-#include "base/hash.h"
 #include "keyspace/values/collection.h"
-#include "rdb/key_records.h"
+#include "rdb/frozen_value.h"
 #include "rdb/member_range.h"
+#include "rdb/sliced_members.h"
 
 namespace cobnut::rdb {
-namespace {
 
-// A value that takes at most this much memory is serialized in one piece.
-constexpr size_t kUnslicedBytesMax = 32 << 10;
-// Bytes of a value in memory that are serialized between two looks at the clock.
-constexpr size_t kStepBytes = 4 << 10;
-constexpr size_t kNamesForgottenAtOnce = 1024;
-constexpr size_t kNameNodeBytes = 80;  // a node of the tree, with its hash and string
+class SlicedBlocks final : public SlicedRecord {
+ public:
+  SlicedBlocks(Bytes key, const Entry& entry, const Keyspace& home, const FileForm& form,
+               Charge charge)
+      : value_(entry, head_of(key, entry, home, form), std::move(charge)) {}
 
-}  // namespace
+  void take_slice(int64_t budget_us, KeyRecords* slice) override {
+    ASSERT_EQ(slice->size(), size_t{0});
+    slice->is_cut_ =
+        value_.write_slice(slice->out_, KeyRecords::kBytesMax, monotonic_clock_us() + budget_us);
+    if (slice->is_cut_) return;
+    slice->keys_ = 1;
+    value_.release();
+  }
+  void abandon() override { value_.release(); }
+
+ private:
+  static Writer head_of(Bytes key, const Entry& entry, const Keyspace& home, FileForm form) {
+    form.compressed = false;
+    KeyRecords head(form);
+    head.begin_key(key, entry, use_of(home, entry));
+    return std::move(head.out_);
+  }
+
+  FrozenValue value_;
+};
 
 // RENAME moves a collection to the heap of its target before the listeners hear of the source.
 bool SlicedRecord::suits(const Entry& entry, Keyspace& home) {
-  if (!has_member_ranges(entry)) return false;
+  // A value that takes at most this much memory is serialized in one piece.
+  constexpr size_t kUnslicedBytesMax = 32 << 10;
+  if (!has_member_ranges(entry) && !FrozenValue::suits(entry)) return false;
   const Collection& collection = *entry.collection();
   return collection.bytes() > kUnslicedBytesMax && collection.is_on(home.heap());
 }
 
-SlicedRecord::SlicedRecord(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms,
-                           const FileForm& form, Charge charge)
-    : file_form_(form),
-      now_ms_(now_ms),
-      charge_(std::move(charge)),
-      walk_(MemberWalk::of(entry)),
-      members_(walk_->living(now_ms)) {
-  if (members_ == 0) return;
-  collection_ = entry.collection();
-  collection_->begin_observation(*this);
-  step_members_ = std::max<size_t>(kStepBytes * collection_->elements() / collection_->bytes(), 1);
-
-  const int64_t earliest_ms =
-      walk_->has_deadlines(now_ms) ? std::max(collection_->next_expiry_ms(), now_ms) : INT64_MAX;
-  head_.emplace(form).begin_key(key, entry, use_of(home, entry));
-  member_form_ = MemberForm::begin(head_->out_, entry.type(), members_, earliest_ms);
-  add_charge(head_->size());
-}
-
-void SlicedRecord::take_slice(int64_t budget_us, KeyRecords* slice) {
-  ASSERT_EQ(slice->size(), size_t{0});
-  const int64_t deadline_us = monotonic_clock_us() + budget_us;
-  if (head_) {
-    *slice = *std::exchange(head_, std::nullopt);
-    drop_charge(slice->size());
-  } else if (collection_ == nullptr && !put_aside_.empty()) {
-    *slice = std::move(put_aside_.front());
-    put_aside_.pop_front();
-    drop_charge(slice->size());
-  }
-  while (collection_ != nullptr) {
-    step(*slice);
-    if (monotonic_clock_us() >= deadline_us || slice->size() >= KeyRecords::kBytesMax) break;
-  }
-  if (collection_ == nullptr) forget_names();
-  slice->is_cut_ = collection_ != nullptr || !put_aside_.empty() || !new_names_.empty();
-  slice->keys_ = !slice->is_cut_ && members_ > 0 ? 1 : 0;
-}
-
-void SlicedRecord::abandon() {
-  if (collection_ != nullptr) leave_collection();
-  drop_charge(charged_bytes_);
-}
-
-// ---- what the collection tells
-
-void SlicedRecord::before_insert(Bytes name) {
-  if (!walk_->may_meet(name) || is_new(name)) return;
-  new_names_.emplace(keyed_hash(name), name);
-  add_charge(kNameNodeBytes + name.size());
-}
-
-void SlicedRecord::before_erase(const MemberView& member) {
-  if (walk_->has_passed(member) || !is_wanted(member)) return;
-  put_aside([&](KeyRecords& piece) { write(piece, member); });
-}
-
-void SlicedRecord::on_discard() {
-  discarded_bytes_ = collection_->bytes();
-  add_charge(discarded_bytes_);
-}
-
-void SlicedRecord::before_move() {
-  while (collection_ != nullptr) put_aside([this](KeyRecords& piece) { step(piece); });
-}
-
-// ---- members
-
-bool SlicedRecord::is_new(Bytes name) const {
-  if (new_names_.empty()) return false;
-  const auto [first, end] = new_names_.equal_range(keyed_hash(name));
-  return std::any_of(first, end, [&](const auto& each) { return each.second == name; });
-}
-
-bool SlicedRecord::is_wanted(const MemberView& member) const {
-  return member.deadline_ms >= now_ms_ && !is_new(member.name);
-}
-
-void SlicedRecord::write(KeyRecords& to, const MemberView& member) {
-  ASSERT_OP(written_, <, members_);  // U4
-  member_form_.write(to.out_, member);
-  written_++;
-}
-
-// The walk ends with the last old member, so clients that append new ones cannot prolong it.
-void SlicedRecord::step(KeyRecords& to) {
-  const bool has_more = walk_->step(step_members_, [&](const MemberView& member) {
-    if (is_wanted(member)) write(to, member);
-  });
-  if (!has_more) ASSERT_EQ(written_, members_);  // U3
-  if (written_ == members_) leave_collection();
-}
-
-// ---- memory
-
-void SlicedRecord::put_aside(const std::function<void(KeyRecords&)>& fill) {
-  if (put_aside_.empty() || put_aside_.back().size() >= KeyRecords::kBytesMax)
-    put_aside_.emplace_back(file_form_);
-  KeyRecords& piece = put_aside_.back();
-  const size_t before = piece.size();
-  fill(piece);
-  add_charge(piece.size() - before);
-}
-
-void SlicedRecord::leave_collection() {
-  walk_.reset();
-  std::exchange(collection_, nullptr)->end_observation();
-  drop_charge(std::exchange(discarded_bytes_, 0));
-}
-
-void SlicedRecord::forget_names() {
-  size_t bytes = 0;
-  for (size_t i = 0; i < kNamesForgottenAtOnce && !new_names_.empty(); i++) {
-    bytes += kNameNodeBytes + new_names_.begin()->second.size();
-    new_names_.erase(new_names_.begin());
-  }
-  drop_charge(bytes);
-}
-
-void SlicedRecord::add_charge(size_t bytes) {
-  charged_bytes_ += bytes;
-  charge_(static_cast<int64_t>(bytes));
-}
-
-void SlicedRecord::drop_charge(size_t bytes) {
-  ASSERT_OP(bytes, <=, charged_bytes_);  // U7
-  charged_bytes_ -= bytes;
-  charge_(-static_cast<int64_t>(bytes));
+std::unique_ptr<SlicedRecord> SlicedRecord::of(Bytes key, const Entry& entry, const Keyspace& home,
+                                               int64_t now_ms, const FileForm& form,
+                                               Charge charge) {
+  if (FrozenValue::suits(entry))
+    return std::make_unique<SlicedBlocks>(key, entry, home, form, std::move(charge));
+  return std::make_unique<SlicedMembers>(key, entry, home, now_ms, form, std::move(charge));
 }
 
 }  // namespace cobnut::rdb

@@ -11,6 +11,7 @@
 
 #include "memory/large.h"
 #include "rdb/codec.h"
+#include "rdb/outline.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_listpack.h"
 
@@ -38,6 +39,32 @@ void save_raw_id(Writer& out, StreamId id) {
   out.fixed(__builtin_bswap64(id.seq));
 }
 
+size_t entries_bytes(const char* block) { return load_as<BlockHeader>(block).bytes; }
+
+void fill_entries(Writer& out, const Gap& gap) {
+  out.length(kRawIdBytes);
+  save_raw_id(out, gap.first);
+  out.text(listpack_of({gap.first, const_cast<char*>(gap.block)}));
+}
+
+void fill_pending(Writer& out, const Gap& gap) {
+  for (size_t row = 0; row < PendingTable::leaf_rows(gap.block); row++) {
+    const PendingEntry pending = PendingTable::entry_at(gap.block, row);
+    save_raw_id(out, pending.id);
+    out.fixed(pending.idle_since_ms());
+    out.length(pending.deliveries);
+  }
+}
+
+void fill_pending_ids(Writer& out, const Gap& gap) {
+  for (size_t row = 0; row < PendingTable::leaf_rows(gap.block); row++)
+    save_raw_id(out, PendingTable::id_at(gap.block, row));
+}
+
+constexpr Gap::Form kEntriesGap{entries_bytes, fill_entries};
+constexpr Gap::Form kPendingGap{PendingTable::leaf_bytes, fill_pending};
+constexpr Gap::Form kPendingIdsGap{PendingTable::leaf_bytes, fill_pending_ids};
+
 // About what save_stream() writes, and rather more.
 size_t saved_bytes(const StreamValue& stream) {
   constexpr size_t kBesideBlock = 24;   // its id, and two lengths
@@ -60,32 +87,27 @@ bool lacks_nameless(const ConsumerGroup& group) {
 }
 
 void save_consumer(Writer& out, const ConsumerGroup& group, const Consumer& consumer,
-                   bool is_extended) {
+                   bool is_extended, const AtGap& at_gap) {
   const bool takes_released = !is_extended && consumer.name().empty();
   out.text(consumer.name());
   out.fixed(consumer.seen_ms);
   if (is_extended) out.fixed(consumer.active_ms);
   out.length(consumer.pending().size() + (takes_released ? group.released().size() : 0));
-  for (auto id = consumer.pending().first(); id; id.next()) save_raw_id(out, id.id());
+  consumer.pending().for_each_leaf([&](const char* leaf) { at_gap({&kPendingIdsGap, leaf}); });
   if (takes_released) save_released(out, group);
 }
 
-void save_group(Writer& out, const ConsumerGroup& group, bool is_extended) {
+void save_group(Writer& out, const ConsumerGroup& group, bool is_extended, const AtGap& at_gap) {
   out.text(group.name());
   save_id(out, group.last_id);
   out.length(static_cast<uint64_t>(group.entries_read));
   out.length(group.pending().size());
-  for (auto at = group.pending().first(); at; at.next()) {
-    const PendingEntry pending = *at;
-    save_raw_id(out, pending.id);
-    out.fixed(pending.idle_since_ms());
-    out.length(pending.deliveries);
-  }
+  group.pending().for_each_leaf([&](const char* leaf) { at_gap({&kPendingGap, leaf}); });
   const bool adds_nameless = !is_extended && lacks_nameless(group);
   out.length(group.consumers().size() + (adds_nameless ? 1 : 0));
-  if (adds_nameless) save_consumer(out, group, Consumer(), false);
+  if (adds_nameless) save_consumer(out, group, Consumer(), false, at_gap);
   for (auto consumer = group.consumers().first(); consumer; consumer.next())
-    save_consumer(out, group, **consumer, is_extended);
+    save_consumer(out, group, **consumer, is_extended, at_gap);
   if (!is_extended) return;
   out.length(group.released().size());
   save_released(out, group);
@@ -137,32 +159,13 @@ void save_active_times(Writer& out, const StreamValue& stream) {
   out.text(times);
 }
 
-void write_stream(Writer& out, const StreamValue& stream, bool is_extended) {
-  out.type(is_extended ? ValueType::kStreamListpacks5 : ValueType::kStreamListpacks2);
-  if (is_extended) out.needs_version(kVersionExtendedStreams);
+void write_stream(Writer& out, const StreamValue& stream) {
   out.expect(saved_bytes(stream));
-  out.length(stream.blocks());
-  for (auto block = stream.block_index().first(); block; block.next()) {
-    out.length(kRawIdBytes);
-    save_raw_id(out, block->first);
-    out.text(listpack_of(*block));
-  }
-  out.length(stream.length());
-  save_id(out, stream.last_id());
-  save_id(out, stream.first_id());
-  save_id(out, stream.max_deleted_id());
-  out.length(stream.entries_added());
-  out.length(stream.groups().size());
-  for (auto group = stream.groups().first(); group; group.next())
-    save_group(out, **group, is_extended);
-  is_extended ? save_producers(out, stream) : save_active_times(out, stream);
+  outline_stream(out, stream, [&out](const Gap& gap) { gap.fill(out); });
 }
 
 bool save_stream(Writer& out, const Entry& entry, int64_t) {
-  const auto& stream = *static_cast<const StreamValue*>(entry.collection());
-  const bool reader_knows =
-      out.deadlines() == Deadlines::kAll || out.deadlines() == Deadlines::kRedis88;
-  write_stream(out, stream, reader_knows && stream.is_extended());
+  write_stream(out, *static_cast<const StreamValue*>(entry.collection()));
   return true;
 }
 
@@ -364,14 +367,35 @@ bool load_stream(Reader& in, ValueType type, const Options&, Loaded& loaded) {
 
 }  // namespace
 
+void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
+  const auto& stream = static_cast<const StreamValue&>(value);
+  const bool reader_knows =
+      out.deadlines() == Deadlines::kAll || out.deadlines() == Deadlines::kRedis88;
+  const bool is_extended = reader_knows && stream.is_extended();
+  out.type(is_extended ? ValueType::kStreamListpacks5 : ValueType::kStreamListpacks2);
+  if (is_extended) out.needs_version(kVersionExtendedStreams);
+  out.length(stream.blocks());
+  for (auto block = stream.block_index().first(); block; block.next())
+    at_gap({&kEntriesGap, block->data, block->first});
+  out.length(stream.length());
+  save_id(out, stream.last_id());
+  save_id(out, stream.first_id());
+  save_id(out, stream.max_deleted_id());
+  out.length(stream.entries_added());
+  out.length(stream.groups().size());
+  for (auto group = stream.groups().first(); group; group.next())
+    save_group(out, **group, is_extended, at_gap);
+  is_extended ? save_producers(out, stream) : save_active_times(out, stream);
+}
+
 std::string stream_fallback(Bytes body) {
   ASSERT(is_extended_stream(body));
   CollectionHeap heap(large_allocator(AllocatorKind::kPooled));
   auto* const stream = new StreamValue(heap);
   Reader in(body.substr(1));
   ASSERT(read_stream(in, ValueType::kStreamListpacks5, *stream));
-  Writer out(LongTexts::kPlain);
-  write_stream(out, *stream, false);
+  Writer out(LongTexts::kPlain, Deadlines::kNone);
+  write_stream(out, *stream);
   heap.discard(stream);
   while (heap.free_step()) {
   }

@@ -121,8 +121,8 @@ void ShardSnapshot::before_change(int db, const Key& key, const Entry* entry, Ch
 }
 
 void ShardSnapshot::put_aside_sliced(Database& database, Bytes name, const Entry& entry) {
-  database.sliced.push_back(std::make_unique<rdb::SlicedRecord>(
-      name, entry, *keyspace_, now_ms_, form_, [this](int64_t bytes) { charge(bytes); }));
+  database.sliced.push_back(rdb::SlicedRecord::of(name, entry, *keyspace_, now_ms_, form_,
+                                                  [this](int64_t bytes) { charge(bytes); }));
 }
 
 void ShardSnapshot::put_aside_stub(int db, const Entry& stub) {

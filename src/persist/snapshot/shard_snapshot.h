@@ -8,8 +8,8 @@
 // snapshot's tables until end(). A key that expires or is evicted may be left out, since to keep
 // its value would defeat the eviction.
 //
-// A large hash, set or sorted set is not copied at that point. It is put aside as a SlicedRecord,
-// which does the same for each of its members (rdb/sliced_record.h).
+// A large collection is not copied at that point. It is put aside as a SlicedRecord, which does the
+// same for each of its members or blocks (rdb/sliced_record.h).
 //
 // A cold value is never read here. Its stub is kept, and take_cold() hands it over. A stub that is
 // put aside counts with the size of its value, since it keeps that much of the tier.

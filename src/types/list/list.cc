@@ -71,6 +71,7 @@ ListNode* List::new_node(size_t pack_bytes) {
 
 // Moves the pack to the front of a block of this size, which it fits into.
 void List::resize_block(ListNode*& node, size_t block_bytes) {
+  before_change(node);
   ListNode* const old = node;
   memmove(old->room(), old->pack(), old->view().bytes());
   old->begin = 0;
@@ -141,6 +142,7 @@ void List::unlink(ListNode* node) {
 }
 
 void List::drop(ListNode* node) {
+  before_change(node);
   unlink(node);
   release(reinterpret_cast<char*>(node), node->block_bytes);
 }
@@ -187,6 +189,7 @@ ListNode* List::node_with_room(ListEnd end, size_t bytes) {
     // Moves all free space to the end that needs it. That is rare, since at least an eighth of the
     // block is then free.
     if (free >= bytes && free >= node->block_bytes / 8) {
+      before_change(node);
       const size_t begin = end == ListEnd::kFront ? free : 0;
       memmove(node->room() + begin, node->pack(), pack_bytes);
       node->begin = static_cast<uint32_t>(begin);
@@ -211,6 +214,7 @@ void List::push(ListEnd end, const Element& element) {
   };
   if (node == nullptr || !fits(node, bytes) || room() < bytes) [[unlikely]]
     node = node_with_room(end, bytes);
+  before_change(node);
   const View before = node->view();
   const size_t old_bytes = before.bytes(), count = before.stored_count();
   if (end == ListEnd::kFront) {
@@ -226,6 +230,7 @@ void List::push(ListEnd end, const Element& element) {
 // Edits a node's listpack, and updates the element counts.
 template <typename Source>
 void List::splice(ListNode*& node, size_t at, size_t removed, const Source& source) {
+  before_change(node);
   NodeStorage storage{*this, node};
   const size_t to = node->view().skip(at, removed);
   ASSERT(listpack::splice(storage, at, to - at, removed, source));
@@ -290,6 +295,7 @@ void List::replace(Location location, const Element& element) {
 // Pops `count` elements from the end node. REQUIRES: that node has more than `count`.
 void List::pop_some(ListEnd end, size_t count) {
   ListNode* node = end == ListEnd::kFront ? head_ : tail_;
+  before_change(node);
   const View view = node->view();
   const size_t bytes = view.bytes(), left = view.stored_count() - count;
   if (end == ListEnd::kFront) {
@@ -335,6 +341,8 @@ size_t List::erase_equal(const Element& element, ListEnd from, size_t limit) {
   size_t erased = 0;
   ListNode* node = forward ? head_ : tail_;
   while (node != nullptr && erased < limit) {
+    if (is_observed() && node->view().find(element, kHeaderBytes, 0) != listpack::kNone)
+      before_change(node);
     NodeStorage storage{*this, node};
     const size_t here = listpack::erase_equal(storage, element, forward, limit - erased);
     if (here > 0 && inner(node)) NodeTree::add_elements(node, -static_cast<int64_t>(here));

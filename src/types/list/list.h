@@ -11,7 +11,7 @@
 
 #include <atomic>
 
-#include "keyspace/values/collection.h"
+#include "keyspace/values/block_collection.h"
 #include "types/list/node_tree.h"
 #include "types/listpack/listpack.h"
 
@@ -19,7 +19,7 @@ namespace cobnut {
 
 enum class ListEnd : uint8_t { kFront, kBack };
 
-class List final : public Collection {
+class List final : public BlockCollection {
  public:
   // Size limits for a node that holds more than one element.
   struct Limit {
@@ -33,7 +33,7 @@ class List final : public Collection {
     packed_threshold_.store(bytes, std::memory_order_relaxed);
   }
 
-  List(CollectionHeap& heap, Limit limit) : Collection(heap, sizeof(List)), limit_(limit) {}
+  List(CollectionHeap& heap, Limit limit) : BlockCollection(heap, sizeof(List)), limit_(limit) {}
   ~List() override { ASSERT(head_ == nullptr); }
 
   size_t elements() const override { return elements_; }

@@ -2,18 +2,18 @@
 // memory that is accounted to the stream.
 #pragma once
 
-#include "keyspace/values/collection.h"
+#include "keyspace/values/block_collection.h"
 
 namespace cobnut {
 
-class AccountedCollection : public Collection {
+class AccountedCollection : public BlockCollection {
  public:
   using Collection::allocate;
   using Collection::reallocate;
   using Collection::release;
 
  protected:
-  using Collection::Collection;
+  using BlockCollection::BlockCollection;
 };
 
 }  // namespace cobnut

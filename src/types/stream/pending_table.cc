@@ -120,8 +120,8 @@ void PendingTable::encode(AccountedCollection& memory, Leaf& leaf, std::span<con
 
 // -- the table
 
-PendingEntry PendingTable::Cursor::operator*() const {
-  const Columns row = row_at(leaf_->data, row_);
+PendingEntry PendingTable::entry_at(const char* data, size_t at) {
+  const Columns row = row_at(data, at);
   return {.id = {row[0], row[1]},
           .consumer = reinterpret_cast<Consumer*>(row[2]),
           .delivered_ms = static_cast<int64_t>(row[3]),
@@ -193,6 +193,7 @@ void PendingTable::insert_row(AccountedCollection& memory, Leaf& leaf, size_t at
                               const Columns& row) {
   const size_t count = header(leaf.data).count;
   DEBUG_ASSERT(count < kRowsMax);
+  memory.before_change(leaf.data);
   if (!fits(header(leaf.data), row)) {
     Columns rows[kRowsMax];
     for (size_t i = 0; i < count; i++) rows[i < at ? i : i + 1] = row_at(leaf.data, i);
@@ -210,6 +211,7 @@ void PendingTable::insert_row(AccountedCollection& memory, Leaf& leaf, size_t at
 void PendingTable::replace(AccountedCollection& memory, Cursor at, const PendingEntry& entry) {
   const Columns row = pending_row(entry);
   Leaf& leaf = *at.leaf_;
+  memory.before_change(leaf.data);
   if (fits(header(leaf.data), row)) return write_row(leaf.data, at.row_, row);
   Columns rows[kRowsMax];
   const size_t count = header(leaf.data).count;
@@ -222,6 +224,7 @@ void PendingTable::replace(AccountedCollection& memory, Cursor at, const Pending
 void PendingTable::split(AccountedCollection& memory, Leaf& leaf) {
   Columns rows[kRowsMax];
   for (size_t i = 0; i < kRowsMax; i++) rows[i] = row_at(leaf.data, i);
+  memory.before_change(leaf.data);
   constexpr size_t kKept = kRowsMax / 2;
   encode(memory, leaf, {rows, kKept});
   insert_leaf(memory, {rows[kKept][0], rows[kKept][1]}, {rows + kKept, kRowsMax - kKept});
@@ -238,6 +241,8 @@ bool PendingTable::merge(AccountedCollection& memory, Leaves::Cursor left) {
   Columns rows[kRowsMax];
   for (size_t i = 0; i < sum; i++)
     rows[i] = i < count ? row_at(left->data, i) : row_at(right->data, i - count);
+  memory.before_change(left->data);
+  memory.before_change(right->data);
   encode(memory, *left, {rows, sum});
   memory.release(right->data, header(right->data).capacity);
   ASSERT(leaves_.erase(memory, right->first));
@@ -247,6 +252,7 @@ bool PendingTable::merge(AccountedCollection& memory, Leaves::Cursor left) {
 void PendingTable::erase(AccountedCollection& memory, Cursor at) {
   Leaf& leaf = *at.leaf_;
   LeafHeader& columns = header(leaf.data);
+  memory.before_change(leaf.data);
   size_--;
   if (columns.count == 1) {
     memory.release(leaf.data, columns.capacity);
@@ -273,6 +279,7 @@ bool PendingTable::erase(AccountedCollection& memory, StreamId id) {
 size_t PendingTable::free_some(AccountedCollection& memory) {
   size_t rows = 0;
   leaves_.free_last_leaf(memory, [&](Leaf& leaf) {
+    memory.before_change(leaf.data);
     rows += header(leaf.data).count;
     memory.release(leaf.data, header(leaf.data).capacity);
   });

@@ -76,7 +76,7 @@ class PendingTable {
     Cursor() = default;
     explicit operator bool() const { return static_cast<bool>(leaf_); }
     StreamId id() const { return id_at(leaf_->data, row_); }
-    PendingEntry operator*() const;
+    PendingEntry operator*() const { return entry_at(leaf_->data, row_); }
     void next() {
       if (++row_ < header(leaf_->data).count) return;
       leaf_.next();
@@ -107,6 +107,17 @@ class PendingTable {
   // or 0 if the table is empty.
   size_t free_some(AccountedCollection& memory);
 
+  // -- A leaf, or a copy of it, can be read without its table. Its consumers may be gone by then.
+  // Calls visit(const char* data) for each leaf, in order.
+  template <typename Visit>
+  void for_each_leaf(Visit visit) const {
+    for (auto leaf = leaves_.first(); leaf; leaf.next()) visit(leaf->data);
+  }
+  static size_t leaf_bytes(const char* data) { return header(data).capacity; }
+  static size_t leaf_rows(const char* data) { return header(data).count; }
+  static StreamId id_at(const char* data, size_t row);
+  static PendingEntry entry_at(const char* data, size_t at);
+
  private:
   static const LeafHeader& header(const char* data) {
     return *reinterpret_cast<const LeafHeader*>(data);
@@ -115,7 +126,6 @@ class PendingTable {
   Leaves::Cursor leaf_of(StreamId id) const;
   static size_t bytes_of(const LeafHeader& leaf, size_t rows);
   static uint64_t read(const char* from, size_t bytes);
-  static StreamId id_at(const char* data, size_t row);
   static Columns row_at(const char* data, size_t row);
   static size_t lower_row(const char* data, StreamId id);
   static bool fits(const LeafHeader& leaf, const Columns& row);

@@ -75,7 +75,7 @@ bool StreamValue::remove(StreamId id) {
   reader.seek(id);
   StreamEntry entry;
   if (!reader.next(&entry) || entry.id != id || entry.deleted()) return false;
-  mark_deleted(*block, reader.offset(entry));
+  mark_deleted(*this, *block, reader.offset(entry));
   if (block->header().live == 0) drop_block(block);
   length_--;
   max_deleted_id_ = std::max(max_deleted_id_, id);
@@ -120,7 +120,7 @@ void StreamValue::forget_deleted_from(StreamId id) {
     });
     const size_t offset = kept.header().bytes;
     ASSERT(append_to_block(*this, kept, last, entry.id, texts, SIZE_MAX));
-    if (entry.deleted()) mark_deleted(kept, offset);
+    if (entry.deleted()) mark_deleted(*this, kept, offset);
     last = entry.id;
   }
   free_block(*this, *tail);  // a block always has a live entry, so `kept` is not empty
@@ -225,7 +225,7 @@ size_t StreamValue::trim_block(StreamBlock& block, const StreamTrim& trim,
     if (entry.deleted()) continue;
     if (references != nullptr && references->any(entry.id)) continue;
     if (trim.references == StreamReferences::kDelete) drop_references(entry.id);
-    mark_deleted(block, reader.offset(entry));
+    mark_deleted(*this, block, reader.offset(entry));
     gone++;
   }
   length_ -= gone;

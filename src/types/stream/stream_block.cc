@@ -19,6 +19,7 @@ constexpr size_t kTextMax = packed::kIntegerMax;
 static_assert(kTextMax >= packed::kTextHeadMax);
 
 void resize(AccountedCollection& memory, StreamBlock& block, size_t capacity) {
+  memory.before_change(block.data);
   block.data = memory.reallocate(block.data, block.header().capacity, capacity);
   block.header().capacity = static_cast<uint32_t>(capacity);
 }
@@ -201,6 +202,7 @@ bool create_block(AccountedCollection& memory, StreamId first, std::span<const B
 
 bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
                      std::span<const Bytes> pairs, size_t capacity_max) {
+  memory.before_change(block.data);
   reserve(memory, block, bytes_max(pairs), capacity_max);
   EntryWriter entry(block, last);
   entry.write(id, pairs);
@@ -221,6 +223,7 @@ void trim_capacity(AccountedCollection& memory, StreamBlock& block) {
 }
 
 void free_block(AccountedCollection& memory, StreamBlock& block) {
+  memory.before_change(block.data);
   memory.release(block.data, block.header().capacity);
   block.data = nullptr;
 }
@@ -233,7 +236,8 @@ StreamBlock copy_block(AccountedCollection& to, const StreamBlock& block) {
   return copy;
 }
 
-void mark_deleted(StreamBlock& block, size_t offset) {
+void mark_deleted(AccountedCollection& memory, StreamBlock& block, size_t offset) {
+  memory.before_change(block.data);
   char* head = block.data + offset;
   DEBUG_ASSERT((byte_at(head) & kDeleted) == 0);
   *head = static_cast<char>(byte_at(head) | kDeleted);

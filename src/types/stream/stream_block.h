@@ -170,7 +170,7 @@ void trim_capacity(AccountedCollection& memory, StreamBlock& block);
 void free_block(AccountedCollection& memory, StreamBlock& block);
 StreamBlock copy_block(AccountedCollection& to, const StreamBlock& block);
 // Marks the live entry at `offset` as deleted. The offset comes from BlockReader::offset().
-void mark_deleted(StreamBlock& block, size_t offset);
+void mark_deleted(AccountedCollection& memory, StreamBlock& block, size_t offset);
 // Returns the id of the block's last entry, even if that entry is deleted.
 StreamId last_of_block(const StreamBlock& block);
 

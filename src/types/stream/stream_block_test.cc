@@ -139,7 +139,7 @@ TEST_CASE("stream block: a deleted entry is marked and stays where it is") {
   BlockReader reader(f.block);
   StreamEntry entry;
   for (int i = 0; reader.next(&entry); i++) {
-    if (i % 3 == 0) mark_deleted(f.block, reader.offset(entry));
+    if (i % 3 == 0) mark_deleted(f.memory, f.block, reader.offset(entry));
   }
   CHECK(f.block.header().deleted == 17);
   CHECK(f.block.header().live == 33);
@@ -157,7 +157,7 @@ TEST_CASE("stream block: a deleted entry with the largest id stays in its listpa
   StreamEntry entry;
   BlockReader reader(f.block);
   REQUIRE(reader.previous(&entry));
-  mark_deleted(f.block, reader.offset(entry));
+  mark_deleted(f.memory, f.block, reader.offset(entry));
   f.check();
 }
 

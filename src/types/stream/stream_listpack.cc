@@ -133,7 +133,7 @@ struct LoadedBlock {
 bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
   const size_t offset = to.block.header().bytes;
   if (!append_to_block(to.memory, to.block, to.last, entry.id, entry.pairs, SIZE_MAX)) return false;
-  if (deleted) mark_deleted(to.block, offset);
+  if (deleted) mark_deleted(to.memory, to.block, offset);
   to.last = entry.id;
   to.any = true;
   return true;
