@@ -286,6 +286,7 @@ void AofManager::keep_locations(bool keeps) {
 void AofManager::appended(const Effects& effects, uint32_t serial) {
   for (Shard* shard : effects.shards())
     shard->keyspace.locations().note_file(LogLocation::Area::kStream, serial);
+  compactor_.walk().note_changes(effects);
   for (const Effects::Change& change : effects.changes()) {
     if (change.whole == Effects::Change::Whole::kSwapped)
       compactor_.walk().swap_databases(change.db, change.other_db);

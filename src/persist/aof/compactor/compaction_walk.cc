@@ -9,6 +9,7 @@
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
+#include "persist/aof/compactor/frozen_copy.h"
 #include "persist/aof/compactor/value_parts.h"
 #include "persist/cold_faults.h"
 #include "persist/plain_bytes.h"
@@ -33,6 +34,10 @@ void swap_names(std::set<std::pair<int, std::string>>& names, int a, int b) {
 
 }  // namespace
 
+CompactionWalk::CompactionWalk(Server& server, LogStream& stream)
+    : server_(server), stream_(stream) {}
+CompactionWalk::~CompactionWalk() = default;
+
 // ---- while all shards are held
 
 void CompactionWalk::begin(Kind kind) {
@@ -54,6 +59,7 @@ void CompactionWalk::begin(Kind kind) {
 bool CompactionWalk::end() {
   ASSERT(server_.shards.are_all_held());  // K4
   ASSERT(cold_.empty());                  // K6
+  ASSERT(!frozen_copy_);                  // K7
   obstacle_.clear();
   for (size_t i = 0; i < shards_.size(); i++) {
     begin_moved_keys(i);
@@ -84,6 +90,7 @@ void CompactionWalk::swap_databases(int a, int b) {
   swap_names(cold_, a, b);
   for (ShardState& shard : shards_) swap_names(shard.moved, a, b);
   if (partial_copy_) partial_copy_->name.first = swapped(partial_copy_->name.first, a, b);
+  frozen_name_.first = swapped(frozen_name_.first, a, b);
 }
 
 // ---- RENAME and MOVE (K4)
@@ -131,7 +138,7 @@ bool CompactionWalk::begin_moved_keys(size_t index) {
 }
 
 bool CompactionWalk::slice() {
-  const int64_t deadline_us = monotonic_clock_us() + kWalkSliceUs;
+  deadline_us_ = monotonic_clock_us() + kWalkSliceUs;
   const LogLocations& locations = home().locations();
   now_ms_ = home().now_ms();
   maps_ = &home().map_table();
@@ -144,7 +151,7 @@ bool CompactionWalk::slice() {
   const IgnoreExpiry still(home());                                 // K3
   bool more = step();
   while (more && has_room() && cold_batch_ != ColdBatch::kAwaitsRead && obstacle_.empty() &&
-         monotonic_clock_us() < deadline_us)
+         !frozen_copy_ && monotonic_clock_us() < deadline_us_)
     more = step();
   flush();
   if (!more)
@@ -155,6 +162,7 @@ bool CompactionWalk::slice() {
 // False: nothing was left.
 bool CompactionWalk::step() {
   if (partial_copy_) return copy_part(), true;
+  if (frozen_copy_) return copy_frozen(), true;
   if (cold_batch_ == ColdBatch::kIsRead) return visit_cold(), true;
   if (!waiting_.empty()) return visit(waiting_.extract(waiting_.begin()).value()), true;
   const auto next = std::ranges::find_if(cursors_, &std::optional<Position>::has_value);
@@ -176,7 +184,8 @@ void CompactionWalk::visit_segment(int db) {
   });
   if (cursor == 0u) cursor.reset();
   for (const auto& [found, to] : to_copy_) {
-    if (has_room() && !found->is_cold() && !goes_in_parts(*found.entry)) {
+    if (has_room() && !found->is_cold() && !goes_in_parts(*found.entry) &&
+        !FrozenCopy::suits(*found.entry)) {
       copy(db, found, to);
     } else {
       waiting_.emplace(db, found->key());
@@ -184,7 +193,7 @@ void CompactionWalk::visit_segment(int db) {
   }
 }
 
-void CompactionWalk::visit(const Name& name) {
+void CompactionWalk::visit(const Name& name, bool may_freeze) {
   const Found found = home().peek(name.first, Key(Bytes(name.second)));
   const Area to = found ? judge(name.first, *found.entry) : Area::kNone;
   if (to == Area::kNone) return;
@@ -195,6 +204,7 @@ void CompactionWalk::visit(const Name& name) {
     if (gathered_.is_full()) cold_batch_ = ColdBatch::kAwaitsRead;
     return;
   }
+  if (may_freeze && FrozenCopy::suits(*found.entry)) return freeze(name, *found.entry);
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
   partial_copy_ = PartialCopy{.name = name};
   copy_part();
@@ -386,6 +396,57 @@ void CompactionWalk::copy_part() {
   partial_copy_.reset();
 }
 
+// ---- large lists and streams (K7)
+
+void CompactionWalk::freeze(const Name& name, const Entry& entry) {
+  stream_.need_format(entry.has_map_ttl() ? kMapTtlFormat : kSecondFormat);
+  frozen_name_ = name;
+  frozen_copy_ = std::make_unique<FrozenCopy>(
+      record_of_key(home(), now_ms_, name.first, name.second, entry), entry);
+  frozen_shard_.store(server_.shards[shard_]);
+}
+
+void CompactionWalk::note_changes(const Effects& effects) {
+  const Shard* const shard = frozen_shard_.load();
+  if (shard != nullptr && std::ranges::count(effects.shards(), shard) > 0)
+    frozen_copy_->follow(effects, server_.side_data);
+}
+
+void CompactionWalk::make_room() {
+  if (frozen_copy_) frozen_copy_->make_room();
+}
+
+void CompactionWalk::copy_frozen() {
+  const auto& [db, key] = frozen_name_;
+  Found found = home().peek(db, Key(Bytes(key)));
+  if (!found || !is_logged(db, *found.entry) || !frozen_copy_->stands_for(*found.entry)) {
+    drop_frozen_copy();
+    if (found && FrozenCopy::suits(*found.entry)) return visit(frozen_name_, false);
+    waiting_.insert(frozen_name_);
+    return;
+  }
+  FrozenCopy& frozen = *frozen_copy_;
+  if (frozen.write_slice(deadline_us_)) return;
+  ASSERT(records_.empty());  // A1: no copy is counted and not yet appended
+  counts_.living += frozen.value_bytes();
+  collection_bytes_ += found->collection()->bytes();
+  collection_record_bytes_ += frozen.value_bytes();
+  const LogLocation location = home().locations().count(Area::kStream);
+  home().set_location(db, found, frozen.has_changes() ? location.changed() : location);
+  uint32_t serial = 0;
+  stream_.append(frozen.frame(), wall_clock_ms(),
+                 FrameHeader::kCompactor | FrameHeader::kBeforeAllExpiry, 0, &serial);
+  note_appended(shard_, serial, frozen.frame().records().size());
+  drop_frozen_copy();
+}
+
+void CompactionWalk::drop_frozen_copy() {
+  frozen_shard_.store(nullptr);
+  frozen_copy_.reset();
+}
+
+// ---- the stream
+
 void CompactionWalk::flush() {
   append(shard_, records_);
   records_.clear();
@@ -400,12 +461,15 @@ void CompactionWalk::append_others(size_t index, Bytes records) {
 void CompactionWalk::append(size_t index, Bytes records) {
   ASSERT(server_.shards[index]->lock.held());  // K1
   if (records.empty()) return;
-  Keyspace& keyspace = server_.shards[index]->keyspace;
   uint32_t serial = 0;
   stream_.append(records, wall_clock_ms(), FrameHeader::kCompactor, 0, &serial);
-  keyspace.locations().note_file(Area::kStream, serial);
+  note_appended(index, serial, records.size());
+}
+
+void CompactionWalk::note_appended(size_t index, uint32_t serial, size_t bytes) {
+  server_.shards[index]->keyspace.locations().note_file(Area::kStream, serial);
   for (StreamReader* reader : stream_.readers()) reader->nudge();
-  counts_.appended += FrameHeader::kBytes + records.size();
+  counts_.appended += FrameHeader::kBytes + bytes;
 }
 
 }  // namespace cobnut::aof

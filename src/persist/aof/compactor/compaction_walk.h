@@ -21,13 +21,18 @@
 //       shard must be followed by a full one.
 //   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
 //       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
+//   K7  A large list or stream is serialized in slices, and then appended in one frame with the
+//       changes since its first slice (frozen_copy.h). So K1 holds for that frame as a whole. If
+//       the copy is spoiled, the key is judged again, and such a value is copied at once.
 //
 // A slice holds its shard for about 50 us, or for 128 KB of copies. Owner: the thread that holds
 // the shard of the slice; swap_databases() and begin() hold all.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -44,6 +49,8 @@
 #include "server_state/server.h"
 
 namespace cobnut::aof {
+
+class FrozenCopy;
 
 class CompactionWalk {
  public:
@@ -63,7 +70,8 @@ class CompactionWalk {
     uint64_t kept = 0;
   };
 
-  CompactionWalk(Server& server, LogStream& stream) : server_(server), stream_(stream) {}
+  CompactionWalk(Server& server, LogStream& stream);
+  ~CompactionWalk();
 
   // -- REQUIRES: all shards are held
   // Call it where a new file begins. The previous walk began at `from`.
@@ -81,8 +89,11 @@ class CompactionWalk {
   void append_others(size_t index, Bytes records);  // copies of side data
   void note_moved_in(int db, const Key& key);
   void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
+  void note_changes(const Effects& effects);    // K7
+  void drop_frozen_copy();                      // a walk that is aborted must call it
 
-  // -- the compactor's thread, between two slices (K6)
+  // -- the compactor's thread, between two slices (K6, K7)
+  void make_room();
   void read_ahead();  // waits for the disk, if the next slice needs that
   void drop_loads();  // frees the values that were read
   void read_samples() { cold_documents_.correct(home(), &counts_.living); }  // after each slice
@@ -115,7 +126,7 @@ class CompactionWalk {
   bool step();
   bool has_room() const;
   void visit_segment(int db);
-  void visit(const Name& name);
+  void visit(const Name& name, bool may_freeze = true);
   void visit_cold();
   bool is_logged(int db, const Entry& entry) const;
   Area judge(int db, Entry& entry);
@@ -126,8 +137,11 @@ class CompactionWalk {
   void copy(int db, Found found, Area to);
   void leave_out(int db, const Entry& stub, tier::Fault fault);
   void copy_part();
+  void freeze(const Name& name, const Entry& entry);
+  void copy_frozen();
   void flush();
   void append(size_t index, Bytes records);
+  void note_appended(size_t index, uint32_t serial, size_t bytes);
 
   Server& server_;
   LogStream& stream_;
@@ -150,13 +164,17 @@ class CompactionWalk {
   std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
   std::set<Name> waiting_;                        // for a later slice: of one segment, or moved
   std::optional<PartialCopy> partial_copy_;
+  std::unique_ptr<FrozenCopy> frozen_copy_;
+  Name frozen_name_;
+  std::atomic<const Shard*> frozen_shard_{nullptr};  // the holders of all shards read it
   ColdBatch cold_batch_ = ColdBatch::kGathers;
   std::set<Name> cold_;  // the keys of that batch
   ReadAhead gathered_, read_;
   int64_t gathers_since_ms_ = 0;  // monotonic
 
   // -- the current slice
-  int64_t now_ms_ = 0;  // Unix
+  int64_t now_ms_ = 0;       // Unix
+  int64_t deadline_us_ = 0;  // monotonic
   const MapTable* maps_ = nullptr;
   bool trusts_locations_ = false;
   uint64_t kept_before_ = 0;

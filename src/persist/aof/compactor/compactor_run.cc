@@ -274,6 +274,7 @@ bool Compactor::walk_keys(const CompactionWalk::Plan& plan, Pace& pace) {
 bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
   bool more = true;
   for (; more && !stopped() && writer_.incarnation() == incarnation_; pace.keep()) {
+    walk_.make_room();
     walk_.read_ahead();
     with_shard(server_, index, [&] { more = walk_.slice(); });
     walk_.read_samples();
@@ -283,6 +284,7 @@ bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
   }
   walk_.drop_loads();
   note_obstacle("");
+  if (more) with_shard(server_, index, [&] { walk_.drop_frozen_copy(); });
   return !more;
 }
 

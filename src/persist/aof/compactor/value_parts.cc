@@ -8,8 +8,6 @@
 namespace cobnut::aof {
 namespace {
 
-constexpr size_t kWholeValueBytesMax = 256 << 10;
-
 // The time of a part depends more on its members than on its bytes. Each member of a sorted set
 // lies in another leaf, and so costs cache misses.
 constexpr rdb::RangeSize kPartOfTable{.bytes = 32 << 10, .members = 4096};

@@ -20,6 +20,9 @@
 
 namespace cobnut::aof {
 
+// A collection that takes at most this much memory is copied at once.
+constexpr size_t kWholeValueBytesMax = 256 << 10;
+
 // Whether it is a hash, a set or a sorted set that takes more than 256 KB of memory. A packed
 // encoding never goes in parts, because it is copied as one block. O(1).
 bool goes_in_parts(const Entry& entry);
