@@ -209,9 +209,12 @@ size_t View::at(int64_t index) const {
 Value View::read(size_t* at) const {
   const char* entry = data_ + *at;
   const unsigned char first = byte_at(entry);
+  if (first < 0x80) {
+    *at += 2;  // with a constant, the next read need not wait for this entry's first byte
+    return {.integer = first, .is_integer = true};
+  }
   const size_t bytes = internal::kEntryBytes.of[first];
   *at += bytes;
-  if (first < 0x80) return {.integer = first, .is_integer = true};
   if (first < 0xc0) return {.bytes = {entry + 1, size_t{first} & 63}};
   if (first < 0xe0) {
     const auto bits = (uint64_t{first} & 31) << 8 | byte_at(entry + 1);
@@ -239,7 +242,31 @@ size_t View::find(const Element& element, size_t from, size_t skip) const {
 
 // -- validation
 
-bool valid(Bytes bytes) {
+namespace {
+
+// Returns the size of the entry, or 0 if it is not the one encoding of its element, or has more
+// than `left` bytes. REQUIRES: it is no integer of 7 bits.
+size_t checked_entry_bytes(const char* entry, size_t left) {
+  const unsigned char first = byte_at(entry);
+  const size_t head = head_bytes(first);
+  if (head == 0 || head >= left) return 0;
+  if ((first & 0xe0) == 0xc0 || first > kText32) {
+    const bool is_shortest = integer_entry_bytes(View(entry).get(0).integer) == head + 1;
+    return is_shortest && byte_at(entry + head) == head ? head + 1 : 0;
+  }
+  const Bytes text(entry + head, text_at(entry).bytes);
+  const size_t length = head + text.size(), bytes = length + length_bytes(length);
+  if (bytes > left || bytes != text_entry_bytes(text.size())) return 0;
+  if (may_be_integer(text) && parse_int(text)) return 0;
+  if (bytes == length + 1) return byte_at(entry + length) == length ? bytes : 0;
+  char written[kLengthBytesMax];
+  write_length(written, length);
+  return memcmp(written, entry + length, bytes - length) == 0 ? bytes : 0;
+}
+
+}  // namespace
+
+[[gnu::flatten]] bool valid(Bytes bytes) {
   if (bytes.size() < kEmptyBytes || bytes.size() > kBytesMax) return false;
   const View view(bytes);
   if (view.bytes() != bytes.size() || bytes.back() != kEnd) return false;
@@ -264,20 +291,8 @@ bool valid(Bytes bytes) {
         continue;
       }
     }
-    const size_t head = head_bytes(first);
-    if (head == 0 || head > left) return false;
-    const bool text = (first & 0xc0) == 0x80 || (first & 0xf0) == 0xe0 || first == kText32;
-    const size_t length = head + (text ? text_at(at).bytes : 0);
-    const size_t entry_bytes = length + length_bytes(length);
-    if (entry_bytes > left) return false;
-    // The one encoding of this element, its length included.
-    size_t offset = static_cast<size_t>(at - bytes.data());
-    const Value value = view.read(&offset);
-    const Element element = value.is_integer ? Element(value.integer) : Element(value.bytes);
-    if (element.bytes() != entry_bytes || !element.is_at(at)) return false;
-    char written[kLengthBytesMax];
-    write_length(written, length);
-    if (memcmp(written, at + length, entry_bytes - length) != 0) return false;
+    const size_t entry_bytes = checked_entry_bytes(at, left);
+    if (entry_bytes == 0) return false;
     at += entry_bytes;
   }
   return view.stored_count() == kCountUnknown || view.stored_count() == count;

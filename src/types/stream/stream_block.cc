@@ -18,7 +18,7 @@ constexpr size_t kEntryHeadMax = 1 + 4 * packed::kVarintMax;
 constexpr size_t kTextMax = packed::kIntegerMax;
 static_assert(kTextMax >= packed::kTextHeadMax);
 
-void resize(AccountedCollection& memory, StreamBlock& block, size_t capacity) {
+[[gnu::noinline]] void resize(AccountedCollection& memory, StreamBlock& block, size_t capacity) {
   memory.before_change(block.data);
   block.data = memory.reallocate(block.data, block.header().capacity, capacity);
   block.header().capacity = static_cast<uint32_t>(capacity);
@@ -86,7 +86,7 @@ size_t entry_pack_bytes(StreamId first, StreamId id, size_t fields, bool own) {
 // -- writing
 
 // Writes an entry after the end of a block, where there is room; the block does not have it until
-// end() is its end.
+// commit().
 class EntryWriter {
  public:
   EntryWriter(const StreamBlock& block, StreamId last)
@@ -96,6 +96,30 @@ class EntryWriter {
         head_(block.data + block.header().bytes) {}
 
   void write(StreamId id, std::span<const Bytes> pairs) {
+    const bool own = !fields_are(master_of(data_), pairs);
+    begin(id, pairs.size() / 2, own);
+    own ? write_own(pairs) : write_values(pairs);
+  }
+  void write(StreamId id, std::span<const listpack::Value> values) {
+    begin(id, values.size(), false);
+    for (size_t i = 0; i < values.size(); i++)
+      values[i].is_integer ? write_integer(values[i].integer) : write_text(values[i].bytes, i == 0);
+  }
+  // False: the block would exceed the maximum size of a listpack.
+  bool commit(BlockHeader& header) const {
+    constexpr size_t kCountMax = 6;  // bytes of each of the two counts
+    if (header.pack_bytes + pack_bytes_ + 2 * kCountMax > listpack::kBytesMax) return false;
+    *head_ = static_cast<char>(flags_);
+    if (group_) header.last_group = header.bytes;
+    header.bytes = static_cast<uint32_t>(to_ - data_);
+    header.pack_bytes += static_cast<uint32_t>(pack_bytes_);
+    header.live++;
+    DEBUG_ASSERT(header.bytes <= header.capacity);
+    return true;
+  }
+
+ private:
+  void begin(StreamId id, size_t fields, bool own) {
     const BlockHeader& header = *reinterpret_cast<const BlockHeader*>(data_);
     to_ = head_ + 1;
     group_ = (header.live + header.deleted) % BlockReader::kGroup == 0;
@@ -104,17 +128,8 @@ class EntryWriter {
       to_ = packed::write_varint(to_, header.last_group != 0 ? at - header.last_group : 0);
     }
     write_id(group_ ? first_ : last_, id);
-    const bool own = !fields_are(master_of(data_), pairs);
-    const size_t fields = pairs.size() / 2;
     pack_bytes_ = entry_pack_bytes(first_, id, fields, own);
-    own ? write_own(pairs) : write_values(pairs);
-    *head_ = static_cast<char>(flags_);
   }
-  size_t pack_bytes() const { return pack_bytes_; }
-  bool group() const { return group_; }
-  const char* end() const { return to_; }
-
- private:
   void write_id(StreamId before, StreamId id) {
     const uint64_t ms = id.ms - before.ms;
     if (ms == 0 && id.seq == before.seq + 1) return kind(kNextSeq);
@@ -144,11 +159,14 @@ class EntryWriter {
     for (size_t i = 1; i < pairs.size(); i += 2) write_value(pairs[i], i == 1);
   }
   void write_value(Bytes text, bool first_of_master) {
-    if (const std::optional<int64_t> integer = integer_of(text)) {
-      to_ = packed::write_integer(to_, *integer);
-      pack_bytes_ += listpack::integer_entry_bytes(*integer);
-      return;
-    }
+    const std::optional<int64_t> integer = integer_of(text);
+    integer ? write_integer(*integer) : write_text(text, first_of_master);
+  }
+  void write_integer(int64_t integer) {
+    to_ = packed::write_integer(to_, integer);
+    pack_bytes_ += listpack::integer_entry_bytes(integer);
+  }
+  void write_text(Bytes text, bool first_of_master) {
     pack_bytes_ += listpack::text_entry_bytes(text.size());
     if (first_of_master && text.size() - 1 < kSmall) {
       flags_ |= static_cast<uint8_t>(text.size());
@@ -206,15 +224,19 @@ bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId l
   reserve(memory, block, bytes_max(pairs), capacity_max);
   EntryWriter entry(block, last);
   entry.write(id, pairs);
-  constexpr size_t kCountMax = 6;  // bytes of each of the two counts
-  BlockHeader& header = block.header();
-  if (header.pack_bytes + entry.pack_bytes() + 2 * kCountMax > listpack::kBytesMax) return false;
-  if (entry.group()) header.last_group = header.bytes;
-  header.bytes = static_cast<uint32_t>(entry.end() - block.data);
-  header.pack_bytes += static_cast<uint32_t>(entry.pack_bytes());
-  header.live++;
-  DEBUG_ASSERT(header.bytes <= header.capacity);
-  return true;
+  return entry.commit(block.header());
+}
+
+bool append_values(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
+                   std::span<const listpack::Value> values) {
+  DEBUG_ASSERT(values.size() == master_of(block.data).fields);
+  size_t bytes = kEntryHeadMax;
+  for (const listpack::Value& value : values) bytes += kTextMax + value.bytes.size();
+  memory.before_change(block.data);
+  reserve(memory, block, bytes, SIZE_MAX);
+  EntryWriter entry(block, last);
+  entry.write(id, values);
+  return entry.commit(block.header());
 }
 
 void trim_capacity(AccountedCollection& memory, StreamBlock& block) {

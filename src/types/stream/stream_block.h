@@ -165,6 +165,10 @@ bool create_block(AccountedCollection& memory, StreamId first, std::span<const B
 // REQUIRES: `last` is the block's last id, and id > last. In an empty block, id >= block.first.
 bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
                      std::span<const Bytes> pairs, size_t capacity_max);
+// The same for an entry with the master fields. REQUIRES: there is one value for each of them, and
+// these come from a valid listpack, so no text among them is an integer.
+bool append_values(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
+                   std::span<const listpack::Value> values);
 // Shrinks the allocation to fit, once nothing more will be appended to the block.
 void trim_capacity(AccountedCollection& memory, StreamBlock& block);
 void free_block(AccountedCollection& memory, StreamBlock& block);

@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "types/listpack/edit.h"
@@ -27,7 +28,15 @@ class PackWriter {
     at_ += element.bytes();
     count_++;
   }
-  void add(int64_t integer) { add(Element(integer)); }
+  void add(int64_t integer) {
+    if (integer < 0 || integer > INT8_MAX) return add(Element(integer));
+    // Most elements are integers of 7 bits, which are followed by their length of 1.
+    ASSERT(at_ + 2 < pack_.size());
+    const char entry[] = {static_cast<char>(integer), 1};
+    memcpy(&pack_[at_], entry, sizeof entry);
+    at_ += sizeof entry;
+    count_++;
+  }
   void add(const listpack::Value& value) {
     value.is_integer ? add(value.integer) : add(Element(value.bytes));
   }
@@ -60,7 +69,7 @@ void add_entry(PackWriter& out, StreamId first, const StreamEntry& entry) {
 
 }  // namespace
 
-std::string listpack_of(const StreamBlock& block) {
+[[gnu::flatten]] std::string listpack_of(const StreamBlock& block) {
   PackWriter out(block.pack_bytes());
   BlockReader reader(block);
   out.add(int64_t{block.header().live});
@@ -80,8 +89,8 @@ namespace {
 // Reads elements one by one and remembers when one is missing or not what it should be.
 class PackReader {
  public:
-  explicit PackReader(Bytes pack) : view_(pack) {}
-  bool more() const { return ok_ && at_ != view_.end(); }
+  explicit PackReader(Bytes pack) : view_(pack), end_(view_.end()) {}
+  bool more() const { return ok_ && at_ != end_; }
   bool ok() const { return ok_; }
   int64_t integer(int64_t least = INT64_MIN) {
     const listpack::Value value = read();
@@ -98,14 +107,14 @@ class PackReader {
   void forget_texts() {
     if (!digits_.empty()) digits_.clear();
   }
-
- private:
   listpack::Value read() {
     ok_ = more();
     return ok_ ? view_.read(&at_) : listpack::Value{};
   }
 
+ private:
   const View view_;
+  const size_t end_;
   size_t at_ = listpack::kHeaderBytes;
   bool ok_ = true;
   std::deque<std::string> digits_;  // whose elements stay where they are
@@ -127,7 +136,8 @@ struct LoadedBlock {
   // Deleted entries after the last live one. After XSETID to an id below them, entries may follow
   // whose ids are below theirs: then they are forgotten, so that a block's ids ascend.
   std::vector<LoadedEntry> held;
-  LoadedEntry current;  // is reused, which saves allocations for each entry
+  LoadedEntry current;                  // is reused, which saves allocations for each entry
+  std::vector<listpack::Value> values;  // the same; it has one for each master field
 };
 
 bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
@@ -150,17 +160,24 @@ bool append_held(LoadedBlock& to, std::optional<StreamId> follows) {
   return true;
 }
 
-bool load_entry(PackReader& in, LoadedBlock& to) {
-  const StreamId first = to.block.first;
-  const int64_t flags = in.integer(0);
-  const auto ms = static_cast<uint64_t>(in.integer());
-  const auto seq = static_cast<uint64_t>(in.integer());
+// Reads the rest of a live entry with the master fields, as most are. REQUIRES: none is held.
+bool load_usual_entry(PackReader& in, LoadedBlock& to, StreamId id) {
+  for (listpack::Value& value : to.values) value = in.read();
+  if (in.integer() != std::ssize(to.values) + 3 || !in.ok()) return false;
+  if (to.live++ > 0 && id <= to.last_live) return false;
+  to.last_live = id;
+  to.any = true;
+  return append_values(to.memory, to.block, std::exchange(to.last, id), id, to.values);
+}
+
+[[gnu::noinline]] bool load_any_entry(PackReader& in, LoadedBlock& to, StreamId id, int64_t flags) {
+  if (to.held.empty()) in.forget_texts();
   LoadedEntry& entry = to.current;
-  entry.id = {first.ms + ms, first.seq + seq};
+  entry.id = id;
   entry.pairs.clear();
   const bool own = (flags & kMasterFields) == 0;
   const auto fields = own ? in.integer(0) : static_cast<int64_t>(to.names.size());
-  if (!in.ok() || flags > (kDeletedFlag | kMasterFields) || entry.id < first) return false;
+  if (!in.ok() || flags > (kDeletedFlag | kMasterFields)) return false;
   for (int64_t i = 0; i < fields && in.ok(); i++) {
     entry.pairs.push_back(own ? in.text() : to.names[static_cast<size_t>(i)]);
     entry.pairs.push_back(in.text());
@@ -177,6 +194,21 @@ bool load_entry(PackReader& in, LoadedBlock& to) {
   return append_held(to, entry.id) && append_loaded(to, entry, false);
 }
 
+[[gnu::flatten]] bool load_entries(PackReader& in, LoadedBlock& to) {
+  const StreamId first = to.block.first;
+  while (in.more()) {
+    const int64_t flags = in.integer(0);
+    const auto ms = static_cast<uint64_t>(in.integer());
+    const auto seq = static_cast<uint64_t>(in.integer());
+    const StreamId id{first.ms + ms, first.seq + seq};
+    if (id < first) return false;
+    const bool is_usual = flags == kMasterFields && to.held.empty();
+    if (!(is_usual ? load_usual_entry(in, to, id) : load_any_entry(in, to, id, flags)))
+      return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 bool block_of_listpack(AccountedCollection& memory, StreamId first, Bytes pack,
@@ -191,12 +223,8 @@ bool block_of_listpack(AccountedCollection& memory, StreamId first, Bytes pack,
   if (!in.ok() || in.integer() != 0 || !in.more()) return false;
   loaded.names.assign(names.begin(), names.end());
   if (!create_block(memory, first, loaded.names, 1, pack.size(), &loaded.block)) return false;
-  bool ok = true;
-  while (ok && in.more()) {
-    if (loaded.held.empty()) in.forget_texts();
-    ok = load_entry(in, loaded);
-  }
-  ok = ok && append_held(loaded, std::nullopt) && loaded.any;
+  loaded.values.resize(names.size());
+  const bool ok = load_entries(in, loaded) && append_held(loaded, std::nullopt) && loaded.any;
   if (!ok || !in.ok() || loaded.live != live || loaded.deleted != deleted) {
     free_block(memory, loaded.block);
     return false;
