@@ -1,6 +1,6 @@
 #include "types/stream/stream_listpack.h"
 
-#include <deque>
+#include <forward_list>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -86,38 +86,38 @@ void add_entry(PackWriter& out, StreamId first, const StreamEntry& entry) {
 
 namespace {
 
+using DigitTexts = std::forward_list<std::string>;  // whose elements stay where they are
+
 // Reads elements one by one and remembers when one is missing or not what it should be.
 class PackReader {
  public:
-  explicit PackReader(Bytes pack) : view_(pack), end_(view_.end()) {}
-  bool more() const { return ok_ && at_ != end_; }
+  explicit PackReader(Bytes pack) : at_(pack.data() + listpack::kHeaderBytes) {}
+  bool more() const { return ok_ && *at_ != listpack::kEnd; }
   bool ok() const { return ok_; }
+  listpack::Value read() {
+    ok_ = more();
+    if (!ok_) return {};
+    size_t bytes = 0;
+    const listpack::Value value = View(at_).read(&bytes);
+    at_ += bytes;
+    return value;
+  }
   int64_t integer(int64_t least = INT64_MIN) {
     const listpack::Value value = read();
     ok_ = ok_ && value.is_integer && value.integer >= least;
     return value.integer;
   }
-  // A text of whatever it is, valid as long as the reader.
-  Bytes text() {
+  // A text of whatever it is. That of an integer is kept in `kept`.
+  Bytes text(DigitTexts& kept) {
     const listpack::Value value = read();
     if (!value.is_integer) return value.bytes;
     char digits[kIntTextMax];
-    return digits_.emplace_back(value.text(digits));
-  }
-  void forget_texts() {
-    if (!digits_.empty()) digits_.clear();
-  }
-  listpack::Value read() {
-    ok_ = more();
-    return ok_ ? view_.read(&at_) : listpack::Value{};
+    return kept.emplace_front(value.text(digits));
   }
 
  private:
-  const View view_;
-  const size_t end_;
-  size_t at_ = listpack::kHeaderBytes;
+  const char* at_;
   bool ok_ = true;
-  std::deque<std::string> digits_;  // whose elements stay where they are
 };
 
 struct LoadedEntry {
@@ -138,9 +138,10 @@ struct LoadedBlock {
   std::vector<LoadedEntry> held;
   LoadedEntry current;                  // is reused, which saves allocations for each entry
   std::vector<listpack::Value> values;  // the same; it has one for each master field
+  DigitTexts digits;                    // for `held` and `current`
 };
 
-bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
+[[gnu::noinline]] bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
   const size_t offset = to.block.header().bytes;
   if (!append_to_block(to.memory, to.block, to.last, entry.id, entry.pairs, SIZE_MAX)) return false;
   if (deleted) mark_deleted(to.memory, to.block, offset);
@@ -170,8 +171,8 @@ bool load_usual_entry(PackReader& in, LoadedBlock& to, StreamId id) {
   return append_values(to.memory, to.block, std::exchange(to.last, id), id, to.values);
 }
 
-[[gnu::noinline]] bool load_any_entry(PackReader& in, LoadedBlock& to, StreamId id, int64_t flags) {
-  if (to.held.empty()) in.forget_texts();
+bool load_any_entry(PackReader& in, LoadedBlock& to, StreamId id, int64_t flags) {
+  if (to.held.empty()) to.digits.clear();
   LoadedEntry& entry = to.current;
   entry.id = id;
   entry.pairs.clear();
@@ -179,8 +180,8 @@ bool load_usual_entry(PackReader& in, LoadedBlock& to, StreamId id) {
   const auto fields = own ? in.integer(0) : static_cast<int64_t>(to.names.size());
   if (!in.ok() || flags > (kDeletedFlag | kMasterFields)) return false;
   for (int64_t i = 0; i < fields && in.ok(); i++) {
-    entry.pairs.push_back(own ? in.text() : to.names[static_cast<size_t>(i)]);
-    entry.pairs.push_back(in.text());
+    entry.pairs.push_back(own ? in.text(to.digits) : to.names[static_cast<size_t>(i)]);
+    entry.pairs.push_back(in.text(to.digits));
   }
   if (!in.ok() || in.integer() != (own ? 2 * fields + 4 : fields + 3) || !in.ok()) return false;
   if (flags & kDeletedFlag) {
@@ -194,7 +195,7 @@ bool load_usual_entry(PackReader& in, LoadedBlock& to, StreamId id) {
   return append_held(to, entry.id) && append_loaded(to, entry, false);
 }
 
-[[gnu::flatten]] bool load_entries(PackReader& in, LoadedBlock& to) {
+[[gnu::flatten]] bool load_entries(PackReader in, LoadedBlock& to) {
   const StreamId first = to.block.first;
   while (in.more()) {
     const int64_t flags = in.integer(0);
@@ -206,7 +207,7 @@ bool load_usual_entry(PackReader& in, LoadedBlock& to, StreamId id) {
     if (!(is_usual ? load_usual_entry(in, to, id) : load_any_entry(in, to, id, flags)))
       return false;
   }
-  return true;
+  return in.ok();
 }
 
 }  // namespace
@@ -218,14 +219,13 @@ bool block_of_listpack(AccountedCollection& memory, StreamId first, Bytes pack,
   const int64_t deleted = in.integer(0);
   const int64_t fields = in.integer(0);
   LoadedBlock loaded{.memory = memory, .last = first};
-  std::vector<std::string> names;  // for all of the block
-  for (int64_t i = 0; i < fields && in.ok(); i++) names.emplace_back(in.text());
+  DigitTexts digits;  // for all of the block
+  for (int64_t i = 0; i < fields && in.ok(); i++) loaded.names.push_back(in.text(digits));
   if (!in.ok() || in.integer() != 0 || !in.more()) return false;
-  loaded.names.assign(names.begin(), names.end());
   if (!create_block(memory, first, loaded.names, 1, pack.size(), &loaded.block)) return false;
-  loaded.values.resize(names.size());
+  loaded.values.resize(loaded.names.size());
   const bool ok = load_entries(in, loaded) && append_held(loaded, std::nullopt) && loaded.any;
-  if (!ok || !in.ok() || loaded.live != live || loaded.deleted != deleted) {
+  if (!ok || loaded.live != live || loaded.deleted != deleted) {
     free_block(memory, loaded.block);
     return false;
   }
