@@ -23,7 +23,7 @@ namespace {
 // Makes lists and streams of many small blocks, and calls every function that changes one.
 class BlockEditor {
  public:
-  static constexpr uint32_t kKinds = 16;  // of changes
+  static constexpr uint32_t kKinds = 16;  // how many kinds change() knows
 
   explicit BlockEditor(uint32_t seed) : random_(seed) {}
   size_t draw(size_t below) { return random_() % below; }

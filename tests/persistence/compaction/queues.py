@@ -19,7 +19,8 @@ def filled(fixture: LogFixture) -> LogNode:
     with node.connect() as client:
         run(client, [("RPUSH", name, *(f"{i}{VALUE}" for i in range(ENTRIES))) for name in LISTS])
         for name in STREAMS:
-            run(client, [*(("XADD", name, i + 1, "f", VALUE) for i in range(ENTRIES)), ("XGROUP", "CREATE", name, "g", 0),
+            run(client, [*(("XADD", name, i + 1, "f", VALUE) for i in range(ENTRIES)),
+                         ("XGROUP", "CREATE", name, "g", 0),
                          ("XREADGROUP", "GROUP", "g", "c", "COUNT", 500, "STREAMS", name, ">")])
     return node
 
@@ -34,7 +35,7 @@ def changes_in_place(draw: random.Random) -> list[str]:
         f"LINSERT {queue} AFTER {text} new", f"XADD {stream} * f {text}", f"XADD {stream} IDMP p {number} * f {text}",
         f"XADD {stream} MAXLEN ~ {ENTRIES} * f {text}", f"XDEL {stream} {number}", f"XACK {stream} g {pending}",
         f"XREADGROUP GROUP g c{number % 3} COUNT 1 STREAMS {stream} >", f"XCLAIM {stream} g d 0 {pending}",
-        f"XNACK {stream} g FAIL IDS 1 {pending}", f"XGROUP DELCONSUMER {stream} g c0", f"EXPIRE {queue} {9999 + number}",
+        f"XNACK {stream} g FAIL IDS 1 {pending}", f"XGROUP DELCONSUMER {stream} g c0", f"EXPIRE {queue} 9999{number}",
         f"MULTI; PEXPIRE {queue} 1; PERSIST {queue}; EXEC", f"SELECT 1; RPUSH {queue} other; SELECT 0"], 5)
 
 

@@ -1,7 +1,7 @@
 // Copies a large list or stream for the log, so that no step holds its shard for long (K7).
 //
 // Such a value cannot go in parts, since a command like LPOP needs all of it. So it is frozen
-// (rdb/frozen_value.h), and its record is built in memory, in slices. The changes of the key go into
+// (rdb/frozen_value.h), and its record is built in memory, in slices. The key's changes go into
 // the log as usual meanwhile, and are collected here too. In the end one frame has the old value
 // and then these changes once more. A start applies that frame wholly or not at all, and gets the
 // current value either way. It ignores expiry there, as a replica does after its snapshot.
