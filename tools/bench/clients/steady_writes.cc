@@ -1,11 +1,12 @@
 // Writes at a steady rate, and how long the replies took.
 //
-//   steady_writes PORT WRITES_A_SECOND KEYS [get]    to a server on 127.0.0.1
+//   steady_writes PORT WRITES_A_SECOND KEYS [get|xadd]    to a server on 127.0.0.1
 //
 // Sets random keys of KEYS until its standard input ends. Then it prints how many writes there
 // were, and the median, the 99.9th percentile and the longest time to a reply in µs. A time begins
 // when the write was due, so that a server that stands still pays for all that it keeps waiting.
 // With `get` it reads the keys instead. Each must have a value of 64 bytes then.
+// With `xadd` the keys are streams, and each write adds an entry.
 #include <poll.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -24,8 +25,16 @@
 
 namespace {
 
-constexpr size_t kSetReplyBytes = sizeof("+OK\r\n") - 1;
-constexpr size_t kGetReplyBytes = sizeof("$64\r\n\r\n") - 1 + 64;
+// A request is `head`, a key, `tail`, and perhaps a value.
+struct Command {
+  std::string_view name, head, tail;
+  bool has_value;
+  size_t reply_lines;
+};
+constexpr Command kCommands[] = {
+    {"set", "*3\r\n$3\r\nSET\r\n", "", true, 1},
+    {"get", "*2\r\n$3\r\nGET\r\n", "", false, 2},
+    {"xadd", "*5\r\n$4\r\nXADD\r\n", "$1\r\n*\r\n$5\r\nfield\r\n", true, 2}};
 
 [[noreturn]] void fail(const char* what) {
   fprintf(stderr, "steady_writes: %s\n", what);
@@ -40,22 +49,19 @@ int64_t now_ns() {
 
 class Writes {
  public:
-  Writes(int client, uint64_t rate, uint64_t keys, bool reads)
+  Writes(int client, uint64_t rate, uint64_t keys, const Command& command)
       : client_(client),
         every_ns_(1'000'000'000 / static_cast<int64_t>(rate)),
         keys_(keys),
-        reads_(reads) {}
+        command_(command) {}
 
   void send_due() {
     for (const int64_t now = now_ns(); due_ns_ <= now; due_ns_ += every_ns_) {
-      char request[160];
-      const unsigned long long key = random_() % keys_;
-      const int size =
-          reads_
-              ? snprintf(request, sizeof request, "*2\r\n$3\r\nGET\r\n$16\r\nkey:%012llu\r\n", key)
-              : snprintf(request, sizeof request,
-                         "*3\r\n$3\r\nSET\r\n$16\r\nkey:%012llu\r\n$64\r\n%064d\r\n", key, 7);
-      unsent_.append(request, static_cast<size_t>(size));
+      char key[40];
+      const unsigned long long number = random_() % keys_;
+      snprintf(key, sizeof key, "$16\r\nkey:%012llu\r\n", number);
+      unsent_.append(command_.head).append(key).append(command_.tail);
+      if (command_.has_value) unsent_.append("$64\r\n").append(63, '0').append("7\r\n");
       due_.push_back(due_ns_);
     }
     if (unsent_.empty()) return;
@@ -68,10 +74,14 @@ class Writes {
     const ssize_t got = recv(client_, replies, sizeof replies, 0);
     if (got <= 0) fail("the server closed the connection");
     const std::string_view bytes(replies, static_cast<size_t>(got));
-    if (bytes.find('-') != std::string_view::npos) fail("the server replied an error or nil");
-    received_ += bytes.size();
+    for (const char byte : bytes) {
+      if (byte == '-' && (previous_ == '\n' || previous_ == '$'))
+        fail("the server replied an error or nil");
+      lines_ += byte == '\n';
+      previous_ = byte;
+    }
     const int64_t now = now_ns();
-    while (took_ns_.size() < received_ / (reads_ ? kGetReplyBytes : kSetReplyBytes))
+    while (took_ns_.size() < lines_ / command_.reply_lines)
       took_ns_.push_back(now - due_[took_ns_.size()]);
   }
 
@@ -101,12 +111,13 @@ class Writes {
   const int client_;
   const int64_t every_ns_;
   const uint64_t keys_;
-  const bool reads_;
+  const Command& command_;
   std::mt19937_64 random_;
   int64_t due_ns_ = now_ns();
   std::string unsent_;
   std::vector<int64_t> due_, took_ns_;  // when each request was due, and how long it took
-  size_t received_ = 0;
+  size_t lines_ = 0;                    // that were received
+  char previous_ = '\n';
 };
 
 bool input_ended() {
@@ -117,11 +128,13 @@ bool input_ended() {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const bool reads = argc == 5 && std::string_view(argv[4]) == "get";
-  if (argc != 4 && !reads) fail("usage: steady_writes PORT WRITES_A_SECOND KEYS [get]");
+  const std::string_view name = argc == 5 ? argv[4] : "set";
+  const Command* const command = std::ranges::find(kCommands, name, &Command::name);
+  if (argc < 4 || argc > 5 || command == std::end(kCommands))
+    fail("usage: steady_writes PORT WRITES_A_SECOND KEYS [get|xadd]");
   const uint64_t rate = strtoull(argv[2], nullptr, 10), keys = strtoull(argv[3], nullptr, 10);
   if (rate == 0 || rate > 1'000'000 || keys == 0) fail("rate and keys are out of range");
-  Writes writes(connect_to(atoi(argv[1])), rate, keys, reads);
+  Writes writes(connect_to(atoi(argv[1])), rate, keys, *command);
   while (!input_ended()) {
     writes.send_due();
     writes.wait_until_due();

@@ -35,9 +35,9 @@ class Figures(NamedTuple):
 
 
 def times_while(server: Metered, client: str, keys: int, wait: Callable[[], None],
-                rate: int = WRITES_A_SECOND, reads: bool = False) -> Times:
+                rate: int = WRITES_A_SECOND, reads: bool = False, adds: bool = False) -> Times:
     words = ["taskset", "-c", str(load.LOAD_CORE), client, str(server.port), str(rate), str(keys)]
-    words += ["get"] if reads else []
+    words += ["get"] if reads else ["xadd"] if adds else []
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writing:
         wait()
         output, _ = writing.communicate()  # closes its input, which ends it

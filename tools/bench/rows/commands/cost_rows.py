@@ -1,4 +1,4 @@
-"""The rows `costs` of a comparison: what a pipeline on one thread does not show. They need no client of ours."""
+"""The rows `costs` of a comparison: what a pipeline on one thread does not show."""
 import contextlib
 import itertools
 import tempfile
@@ -12,7 +12,7 @@ from ...compare.run import VALUE_BYTES, Run
 from ...kinds import Kind
 from ...report.figures import LEAST, Figure, Limits, Result, Table
 from .. import log_rows, tls
-from . import second_thread
+from . import saves, second_thread
 
 INSTRUCTIONS = {"get": Limits(1100, 900, is_ratio=False), "set": Limits(1300, 1100, is_ratio=False)}
 FSYNC_LIMITS, HANDSHAKE_LIMITS = Limits(1.5, 1.0), Limits(1.0, LEAST)
@@ -64,4 +64,6 @@ ROWS: dict[str, Callable[[Run], Result]] = {
     "costs_threads": second_thread.measure,
     "costs_fsync": fsync,
     "costs_handshakes": handshakes,
+    "costs_long_stream": saves.long_stream,
+    "costs_save": saves.save,
 }

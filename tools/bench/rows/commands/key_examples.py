@@ -1,7 +1,8 @@
 """The examples of strings, bitmaps, HyperLogLogs, keys and scripts. example.py explains the notation."""
 from ...report.figures import LEAST, Limits
 from .data import (BITMAP, COLLECTIONS, COUNTER, DENSE, EXPIRING, LISTS, LONG_BITMAP, LONG_STRING, MANY_KEYS, NOTHING,
-                   NUMBER_LISTS, SPARSE, STRING, STRINGS, TEN_LONG_STRINGS, TEN_STRINGS, TEXTS, WITH_LFU, ZSETS, whole)
+                   NUMBER_LISTS, SPARSE, STREAMS, STRING, STRINGS, TEN_LONG_STRINGS, TEN_STRINGS, TEXTS, WITH_LFU,
+                   ZSETS, whole)
 from .example import Data, Example, on
 
 
@@ -17,6 +18,13 @@ def string_writes(data: Data, value: str) -> list[Example]:
 def script(data: Data, name: str, arguments: str, undo: str = "") -> list[Example]:
     return on(data, f"EVALSHA ${name}.sha {arguments}", undo=undo, before=f"SCRIPT LOAD ${name}",
               limits=Limits(0.75, 0.5))
+
+
+def copies(data: Data) -> list[Example]:
+    converted = Limits(1.2, 1.0) if data == STREAMS[-1] else None
+    return [*on(data, "COPY k# to# REPLACE", limits=Limits(1.5, 1.0) if data == LISTS[-1] else None),
+            *on(data, "DUMP k#", limits=converted),
+            *on(data, "RESTORE to# 0 $reply REPLACE", before="DUMP k0", limits=converted)]
 
 
 STRING_EXAMPLES = [
@@ -55,8 +63,8 @@ KEY_EXAMPLES = [
     *on(EXPIRING, "PERSIST k#", undo="EXPIRE k# 3600"),
     *on(STRINGS, "RENAME k# to#", "RENAMENX k# to#", undo="RENAME to# k#"),
     *on(STRINGS, "MOVE k# 1", undo="SELECT 1; MOVE k# 0; SELECT 0"),
-    *on(STRINGS + COLLECTIONS, "COPY k# to# REPLACE", "DUMP k#", "MEMORY USAGE k#"),
-    *on(STRINGS + COLLECTIONS, "RESTORE to# 0 $reply REPLACE", before="DUMP k0"),
+    *on(STRINGS + COLLECTIONS, "MEMORY USAGE k#"),
+    *(example for data in STRINGS + COLLECTIONS for example in copies(data)),
     *on([*STRINGS, *map(whole, COLLECTIONS)], "DEL k#", before="COPY k0 model", undo="COPY model k#"),
     *on([*STRINGS, *map(whole, ZSETS)], "UNLINK k#", before="COPY k0 model", undo="COPY model k#"),
     *on(NUMBER_LISTS[0], "SORT k# LIMIT 0 10"),
