@@ -165,12 +165,16 @@ bool create_block(AccountedCollection& memory, StreamId first, std::span<const B
 // REQUIRES: `last` is the block's last id, and id > last. In an empty block, id >= block.first.
 bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
                      std::span<const Bytes> pairs, size_t capacity_max);
+// The same for an entry with the master fields. REQUIRES: there is one value for each of them, and
+// these come from a valid listpack, so no text among them is an integer.
+bool append_values(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
+                   std::span<const listpack::Value> values);
 // Shrinks the allocation to fit, once nothing more will be appended to the block.
 void trim_capacity(AccountedCollection& memory, StreamBlock& block);
 void free_block(AccountedCollection& memory, StreamBlock& block);
 StreamBlock copy_block(AccountedCollection& to, const StreamBlock& block);
 // Marks the live entry at `offset` as deleted. The offset comes from BlockReader::offset().
-void mark_deleted(StreamBlock& block, size_t offset);
+void mark_deleted(AccountedCollection& memory, StreamBlock& block, size_t offset);
 // Returns the id of the block's last entry, even if that entry is deleted.
 StreamId last_of_block(const StreamBlock& block);
 

@@ -1,7 +1,8 @@
 #include "types/stream/stream_listpack.h"
 
-#include <deque>
+#include <forward_list>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "types/listpack/edit.h"
@@ -27,7 +28,15 @@ class PackWriter {
     at_ += element.bytes();
     count_++;
   }
-  void add(int64_t integer) { add(Element(integer)); }
+  void add(int64_t integer) {
+    if (integer < 0 || integer > INT8_MAX) return add(Element(integer));
+    // Most elements are integers of 7 bits, which are followed by their length of 1.
+    ASSERT(at_ + 2 < pack_.size());
+    const char entry[] = {static_cast<char>(integer), 1};
+    memcpy(&pack_[at_], entry, sizeof entry);
+    at_ += sizeof entry;
+    count_++;
+  }
   void add(const listpack::Value& value) {
     value.is_integer ? add(value.integer) : add(Element(value.bytes));
   }
@@ -60,7 +69,7 @@ void add_entry(PackWriter& out, StreamId first, const StreamEntry& entry) {
 
 }  // namespace
 
-std::string listpack_of(const StreamBlock& block) {
+[[gnu::flatten]] std::string listpack_of(const StreamBlock& block) {
   PackWriter out(block.pack_bytes());
   BlockReader reader(block);
   out.add(int64_t{block.header().live});
@@ -77,38 +86,38 @@ std::string listpack_of(const StreamBlock& block) {
 
 namespace {
 
+using DigitTexts = std::forward_list<std::string>;  // whose elements stay where they are
+
 // Reads elements one by one and remembers when one is missing or not what it should be.
 class PackReader {
  public:
-  explicit PackReader(Bytes pack) : view_(pack) {}
-  bool more() const { return ok_ && at_ != view_.end(); }
+  explicit PackReader(Bytes pack) : at_(pack.data() + listpack::kHeaderBytes) {}
+  bool more() const { return ok_ && *at_ != listpack::kEnd; }
   bool ok() const { return ok_; }
+  listpack::Value read() {
+    ok_ = more();
+    if (!ok_) return {};
+    size_t bytes = 0;
+    const listpack::Value value = View(at_).read(&bytes);
+    at_ += bytes;
+    return value;
+  }
   int64_t integer(int64_t least = INT64_MIN) {
     const listpack::Value value = read();
     ok_ = ok_ && value.is_integer && value.integer >= least;
     return value.integer;
   }
-  // A text of whatever it is, valid as long as the reader.
-  Bytes text() {
+  // A text of whatever it is. That of an integer is kept in `kept`.
+  Bytes text(DigitTexts& kept) {
     const listpack::Value value = read();
     if (!value.is_integer) return value.bytes;
     char digits[kIntTextMax];
-    return digits_.emplace_back(value.text(digits));
-  }
-  void forget_texts() {
-    if (!digits_.empty()) digits_.clear();
+    return kept.emplace_front(value.text(digits));
   }
 
  private:
-  listpack::Value read() {
-    ok_ = more();
-    return ok_ ? view_.read(&at_) : listpack::Value{};
-  }
-
-  const View view_;
-  size_t at_ = listpack::kHeaderBytes;
+  const char* at_;
   bool ok_ = true;
-  std::deque<std::string> digits_;  // whose elements stay where they are
 };
 
 struct LoadedEntry {
@@ -127,13 +136,15 @@ struct LoadedBlock {
   // Deleted entries after the last live one. After XSETID to an id below them, entries may follow
   // whose ids are below theirs: then they are forgotten, so that a block's ids ascend.
   std::vector<LoadedEntry> held;
-  LoadedEntry current;  // is reused, which saves allocations for each entry
+  LoadedEntry current;                  // is reused, which saves allocations for each entry
+  std::vector<listpack::Value> values;  // the same; it has one for each master field
+  DigitTexts digits;                    // for `held` and `current`
 };
 
-bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
+[[gnu::noinline]] bool append_loaded(LoadedBlock& to, const LoadedEntry& entry, bool deleted) {
   const size_t offset = to.block.header().bytes;
   if (!append_to_block(to.memory, to.block, to.last, entry.id, entry.pairs, SIZE_MAX)) return false;
-  if (deleted) mark_deleted(to.block, offset);
+  if (deleted) mark_deleted(to.memory, to.block, offset);
   to.last = entry.id;
   to.any = true;
   return true;
@@ -150,20 +161,27 @@ bool append_held(LoadedBlock& to, std::optional<StreamId> follows) {
   return true;
 }
 
-bool load_entry(PackReader& in, LoadedBlock& to) {
-  const StreamId first = to.block.first;
-  const int64_t flags = in.integer(0);
-  const auto ms = static_cast<uint64_t>(in.integer());
-  const auto seq = static_cast<uint64_t>(in.integer());
+// Reads the rest of a live entry with the master fields, as most are. REQUIRES: none is held.
+bool load_usual_entry(PackReader& in, LoadedBlock& to, StreamId id) {
+  for (listpack::Value& value : to.values) value = in.read();
+  if (in.integer() != std::ssize(to.values) + 3 || !in.ok()) return false;
+  if (to.live++ > 0 && id <= to.last_live) return false;
+  to.last_live = id;
+  to.any = true;
+  return append_values(to.memory, to.block, std::exchange(to.last, id), id, to.values);
+}
+
+bool load_any_entry(PackReader& in, LoadedBlock& to, StreamId id, int64_t flags) {
+  if (to.held.empty()) to.digits.clear();
   LoadedEntry& entry = to.current;
-  entry.id = {first.ms + ms, first.seq + seq};
+  entry.id = id;
   entry.pairs.clear();
   const bool own = (flags & kMasterFields) == 0;
   const auto fields = own ? in.integer(0) : static_cast<int64_t>(to.names.size());
-  if (!in.ok() || flags > (kDeletedFlag | kMasterFields) || entry.id < first) return false;
+  if (!in.ok() || flags > (kDeletedFlag | kMasterFields)) return false;
   for (int64_t i = 0; i < fields && in.ok(); i++) {
-    entry.pairs.push_back(own ? in.text() : to.names[static_cast<size_t>(i)]);
-    entry.pairs.push_back(in.text());
+    entry.pairs.push_back(own ? in.text(to.digits) : to.names[static_cast<size_t>(i)]);
+    entry.pairs.push_back(in.text(to.digits));
   }
   if (!in.ok() || in.integer() != (own ? 2 * fields + 4 : fields + 3) || !in.ok()) return false;
   if (flags & kDeletedFlag) {
@@ -177,6 +195,21 @@ bool load_entry(PackReader& in, LoadedBlock& to) {
   return append_held(to, entry.id) && append_loaded(to, entry, false);
 }
 
+[[gnu::flatten]] bool load_entries(PackReader in, LoadedBlock& to) {
+  const StreamId first = to.block.first;
+  while (in.more()) {
+    const int64_t flags = in.integer(0);
+    const auto ms = static_cast<uint64_t>(in.integer());
+    const auto seq = static_cast<uint64_t>(in.integer());
+    const StreamId id{first.ms + ms, first.seq + seq};
+    if (id < first) return false;
+    const bool is_usual = flags == kMasterFields && to.held.empty();
+    if (!(is_usual ? load_usual_entry(in, to, id) : load_any_entry(in, to, id, flags)))
+      return false;
+  }
+  return in.ok();
+}
+
 }  // namespace
 
 bool block_of_listpack(AccountedCollection& memory, StreamId first, Bytes pack,
@@ -186,18 +219,13 @@ bool block_of_listpack(AccountedCollection& memory, StreamId first, Bytes pack,
   const int64_t deleted = in.integer(0);
   const int64_t fields = in.integer(0);
   LoadedBlock loaded{.memory = memory, .last = first};
-  std::vector<std::string> names;  // for all of the block
-  for (int64_t i = 0; i < fields && in.ok(); i++) names.emplace_back(in.text());
+  DigitTexts digits;  // for all of the block
+  for (int64_t i = 0; i < fields && in.ok(); i++) loaded.names.push_back(in.text(digits));
   if (!in.ok() || in.integer() != 0 || !in.more()) return false;
-  loaded.names.assign(names.begin(), names.end());
   if (!create_block(memory, first, loaded.names, 1, pack.size(), &loaded.block)) return false;
-  bool ok = true;
-  while (ok && in.more()) {
-    if (loaded.held.empty()) in.forget_texts();
-    ok = load_entry(in, loaded);
-  }
-  ok = ok && append_held(loaded, std::nullopt) && loaded.any;
-  if (!ok || !in.ok() || loaded.live != live || loaded.deleted != deleted) {
+  loaded.values.resize(loaded.names.size());
+  const bool ok = load_entries(in, loaded) && append_held(loaded, std::nullopt) && loaded.any;
+  if (!ok || loaded.live != live || loaded.deleted != deleted) {
     free_block(memory, loaded.block);
     return false;
   }
