@@ -12,8 +12,9 @@ namespace cobnut {
 
 bool Upkeep::run(int64_t budget_us) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
-  bool more = expire_slice(deadline_us);
-  more |= free_slice(deadline_us);
+  const bool expires_more = expire_slice(deadline_us);
+  bool more = free_slice(deadline_us);
+  if (expires_more) return true;  // Shrinking now would rehash keys that are about to be removed.
   more |= shrink_slice(deadline_us);
   return more || free_slice(deadline_us);  // shrinking retires empty tables
 }
@@ -29,7 +30,7 @@ void Upkeep::drop_needless_items() {
 }
 
 bool Upkeep::expire_slice(int64_t deadline_us) {
-  constexpr size_t kFiresPerBatch = 64;  // wheel items between two looks at the clock, about 20 us
+  constexpr size_t kFiresPerBatch = 16;  // wheel items between two looks at the clock
   if (!active_expire_ || keyspace_.expiry_paused()) return false;
   drop_needless_items();
   const auto fire = [this](uint64_t item, WheelTick tick) {

@@ -87,6 +87,10 @@ bool Table::clear_step() {
   if (ref) {
     Segment* segment = ref.segment();
     for (uint32_t l = 0; l < segment->line_count(); l++) {
+      if (l + 1 < segment->line_count()) {
+        const Line& next = segment->lines()[l + 1];
+        for_bits(next.present(), [&](uint32_t i) { prefetch(parts_.entries.at(next.handles[i])); });
+      }
       const Line& line = segment->lines()[l];
       for_bits(line.present(), [&](uint32_t i) {
         if (parts_.entries.at(line.handles[i])->has_expiry()) expiring_keys_--;
