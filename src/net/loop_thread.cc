@@ -81,7 +81,8 @@ bool LoopThread::before_poll() {
   if (stopping_) finish_stop();
   const int64_t wake_ms = home().next_wake_ms();
   loop_.set_alarm(cold_ ? std::min(wake_ms, submit_reads()) : wake_ms);
-  if (executor_.has_work()) return false;
+  if (executor_.has_work() || background_.has_visits_left() || background_.rss_guard.has_debt())
+    return false;
   const int64_t busy_poll_us = server_.options.current().busy_poll_us;
   if (busy_poll_us > 0 && monotonic_clock_us() - last_work_us_ < busy_poll_us) return false;
   server_.options.quiet(index_);
@@ -95,6 +96,7 @@ void LoopThread::after_poll() {
   if (!discarded_blocks().empty()) discarded_blocks().step();  // it goes as fast as more comes in
   if (executor_.run_turn(now_ms()) && server_.options.current().busy_poll_us > 0)
     last_work_us_ = monotonic_clock_us();
+  if (background_.has_visits_left()) set_next_tick(background_.continue_visits(now_ms()));
   if (background_.relieve_memory()) loop_.set_timer(period_ms_of(NextSlice::kOverdue));
   background_.rss_guard.after_turn(now_ms());
 }
@@ -133,9 +135,13 @@ void LoopThread::on_timer() {
   close_dismissed();
   if (now_ms() - census_ms_ >= kWaitCensusMs) take_wait_census();
   for (const std::function<void()>& call : on_tick_) call();
-  const int64_t wait_ms = std::min(work_ms, dormant_ms_max());
   ticked_ms_ = now_ms();
-  home().counters.tick_due_ms.set(static_cast<uint64_t>(ticked_ms_ + wait_ms));
+  set_next_tick(work_ms);
+}
+
+void LoopThread::set_next_tick(int64_t work_ms) {
+  const int64_t wait_ms = std::min(work_ms, dormant_ms_max());
+  home().counters.tick_due_ms.set(static_cast<uint64_t>(now_ms() + wait_ms));
   is_dormant_.store(wait_ms > kLoopTickMs);
   loop_.set_timer(wait_ms);
 }

@@ -88,6 +88,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   void reap_reads();
   void stop_now();
   void finish_stop();
+  void set_next_tick(int64_t work_ms);
   void wake_loops_with_new_work();
   int64_t dormant_ms_max();
   void end_dormancy();

@@ -19,9 +19,8 @@ namespace cobnut {
 namespace {
 
 constexpr int64_t kSliceUs = 500;
-// The shards of a loop share this time in a tick. Those that it does not reach come first in the
-// next one.
-constexpr int64_t kTickUs = 8 * kSliceUs, kSliceUsMin = 100;
+// The visits of all overdue shards share this time, so that each shard soon gets its next one.
+constexpr int64_t kRoundUs = 8 * kSliceUs, kVisitUsMin = 100;
 constexpr int64_t kSliceForWritersUs = 1500;  // eviction time while clients wait for memory
 
 NextSlice reassign_maps(const ShardSlice& slice) {
@@ -78,31 +77,49 @@ int64_t BackgroundWork::on_timer(int64_t now_ms) {
   const uint64_t begin = ticks();
   choose_shards(now_ms);
   defrag_.begin(server_.options.current(), server_.shards.size(), is_nearly_full(server_));
-  const NextSlice next = visit_chosen();
-  tend_in_queues();
+  visits_left_ = schedule.chosen();
+  has_chosen_ = has_visits_left();
+  if (has_chosen_) visit_chosen();
   defragment();
   defrag_.end(!defragmenting_.empty());
-  bool is_overdue = free_discarded();
+  has_more_to_free_ = free_discarded();
   const bool writers_wait = server_.pauses.has(PauseReason::kEvictionBehind);
-  is_overdue |= evict_in_background(server_, loop_, writers_wait ? kSliceForWritersUs : kSliceUs);
-  is_overdue |= evict_maps_in_background(server_, loop_, kSliceUs);
-  const auto took_ms = static_cast<int64_t>(ticks_to_ns(ticks() - begin, tick_scale()) / 1'000'000);
+  has_more_to_free_ |=
+      evict_in_background(server_, loop_, writers_wait ? kSliceForWritersUs : kSliceUs);
+  has_more_to_free_ |= evict_maps_in_background(server_, loop_, kSliceUs);
+  report_latency(begin, now_ms);
+  if (index_ == 0) sample_rates(now_ms);
+  return plan_next_tick(now_ms);
+}
+
+int64_t BackgroundWork::continue_visits(int64_t now_ms) {
+  const uint64_t begin = ticks();
+  visit_chosen();
+  report_latency(begin, now_ms);
+  return plan_next_tick(now_ms);
+}
+
+void BackgroundWork::report_latency(uint64_t begin_ticks, int64_t now_ms) {
+  const auto took_ms =
+      static_cast<int64_t>(ticks_to_ns(ticks() - begin_ticks, tick_scale()) / 1'000'000);
   const int64_t threshold_ms = server_.options.current().latency_monitor_threshold;
   if (threshold_ms > 0 && took_ms >= threshold_ms)
     server_.latency.add("expire-cycle", timestamp_at(now_ms), took_ms);
-  if (index_ == 0) sample_rates(now_ms);
-  const int64_t wait_ms = next_tick_ms(is_overdue ? NextSlice::kOverdue : next, now_ms);
-  is_timer_fast_ = wait_ms < period_ms_of(NextSlice::kSoon);
-  return wait_ms;
 }
 
-int64_t BackgroundWork::next_tick_ms(NextSlice next, int64_t now_ms) const {
-  int64_t wait_ms = period_ms_of(std::min(next, later_if(schedule.has_new_work())));
+int64_t BackgroundWork::plan_next_tick(int64_t now_ms) {
+  NextSlice next = later_if(schedule.has_new_work());
+  // Tick soon, because shards that are in use and have keys with a TTL may get a short TTL next.
+  if (schedule.chosen() > 0 || (has_chosen_ && schedule.due_ms() != INT64_MAX))
+    next = NextSlice::kSoon;
+  if (has_visits_left() || overdue_shards_ > 0 || has_more_to_free_) next = NextSlice::kOverdue;
+  int64_t wait_ms = period_ms_of(next);
   if (schedule.due_ms() != INT64_MAX) {
     const int64_t left_ms = schedule.due_ms() - timestamp_at(now_ms).unix_ms;
     wait_ms = std::min(wait_ms, std::max(left_ms, period_ms_of(NextSlice::kSoon)));
   }
   if (!defragmenting_.empty()) wait_ms = std::min(wait_ms, defrag_.pause_ms());
+  is_timer_fast_ = wait_ms < period_ms_of(NextSlice::kSoon);
   return std::max(wait_ms, period_ms_of(NextSlice::kOverdue));
 }
 
@@ -117,47 +134,60 @@ void BackgroundWork::choose_shards(int64_t now_ms) {
   schedule.choose(now_ms);
 }
 
-NextSlice BackgroundWork::visit_chosen() {
-  if (schedule.chosen() == 0) return NextSlice::kIdle;
-  const int64_t overdue = std::max<int64_t>(std::exchange(overdue_shards_, 0), 1);
-  const int64_t slice_us = std::clamp(kTickUs / overdue, kSliceUsMin, kSliceUs);
-  const int64_t end_us = monotonic_clock_us() + kTickUs;
-  for (size_t left = schedule.chosen(); left > 0; left--) {
-    ScheduledShard& scheduled = schedule.take_chosen();
-    const uint64_t changes = scheduled.shard->keyspace.upkeep().changes();
-    const NextSlice next = visit(scheduled, slice_us);
-    overdue_shards_ += next == NextSlice::kOverdue;
-    if (next <= NextSlice::kSoon) {
-      schedule.push_chosen(scheduled);
-    } else if (next == NextSlice::kLater ||
-               scheduled.shard->keyspace.upkeep().changes() != changes) {
-      scheduled.work_flag.raise(
-          WorkFlag::kRoutine);  // earlier tasks must see what a later task has changed
-    }
-    if (left > 1 && monotonic_clock_us() >= end_us) return NextSlice::kOverdue;
+void BackgroundWork::visit_chosen() {
+  const int64_t end_us = pace_.begin_slice(monotonic_clock_us(), server_.budget.used());
+  while (visit_first(end_us) && --visits_left_ > 0 && monotonic_clock_us() < end_us) continue;
+  tend_in_queues();
+  if (has_visits_left()) {
+    pace_.pause(monotonic_clock_us());
+  } else if (overdue_shards_ == 0) {
+    pace_ = {};
   }
-  if (overdue_shards_ > 0) return NextSlice::kOverdue;
-  // Tick soon, because shards that are in use and have keys with a TTL may get a short TTL next.
-  return schedule.chosen() > 0 || schedule.due_ms() != INT64_MAX ? NextSlice::kSoon
-                                                                 : NextSlice::kIdle;
 }
 
-NextSlice BackgroundWork::visit(ScheduledShard& scheduled, int64_t slice_us) {
-  NextSlice next = NextSlice::kSoon;
-  const auto run = [&](Effects* effects) { next = run_tasks(scheduled, effects, slice_us); };
+// Returns false if the visit goes on in the next slice.
+bool BackgroundWork::visit_first(int64_t end_us) {
+  ScheduledShard& scheduled = schedule.first_chosen();
+  const uint64_t changes = scheduled.shard->keyspace.upkeep().changes();
+  std::optional<NextSlice> next = NextSlice::kSoon;
+  const auto run = [&](Effects* effects) { next = run_tasks(scheduled, effects, end_us); };
   if (!try_with_shards(server_, {&scheduled.shard, 1}, run, between_commands(loop_)))
     note_busy(scheduled);
-  return next;
+  if (!next) return false;
+  schedule.pop_chosen();
+  visited_us_ = 0;
+  overdue_shards_ -= std::exchange(scheduled.is_overdue, next == NextSlice::kOverdue);
+  overdue_shards_ += scheduled.is_overdue;
+  if (next <= NextSlice::kSoon) {
+    schedule.push_chosen(scheduled);
+  } else if (next == NextSlice::kLater || scheduled.shard->keyspace.upkeep().changes() != changes) {
+    // Earlier tasks must see what a later task has changed.
+    scheduled.work_flag.raise(WorkFlag::kRoutine);
+  }
+  return true;
 }
 
-NextSlice BackgroundWork::run_tasks(ScheduledShard& scheduled, Effects* effects, int64_t slice_us) {
+// Returns nothing if the slice ends before the upkeep has had its time. The ShardCron tasks run
+// once, at the end of the visit, because some of them pace themselves.
+std::optional<NextSlice> BackgroundWork::run_tasks(ScheduledShard& scheduled, Effects* effects,
+                                                   int64_t end_us) {
   Shard& shard = *scheduled.shard;
   scheduled.busy_since_ms = 0;
-  const ShardSlice slice{server_, shard, effects, monotonic_clock_us() + slice_us};
-  NextSlice next = overdue_if(shard.keyspace.upkeep().run(slice_us));
+  const int64_t visit_us =
+      std::clamp(kRoundUs / std::max<int64_t>(overdue_shards_, 1), kVisitUsMin, kSliceUs);
+  const int64_t begin_us = monotonic_clock_us();
+  const ShardSlice slice{server_, shard, effects, begin_us + visit_us - visited_us_};
+  NextSlice next =
+      overdue_if(shard.keyspace.upkeep().run(std::min(slice.deadline_us, end_us) - begin_us));
+  if (next == NextSlice::kOverdue) {
+    visited_us_ += monotonic_clock_us() - begin_us;
+    if (visited_us_ < visit_us) return std::nullopt;
+  }
   if (!scheduled.only_expires) {
+    const bool is_freeing = next == NextSlice::kOverdue;  // Moving entries would be in vain.
     for (const ShardCron& task : tasks_) next = std::min(next, task(slice));
-    if (defrag_.run(shard.keyspace) && !std::exchange(scheduled.is_defragmenting, true))
+    if (!is_freeing && defrag_.run(shard.keyspace) &&
+        !std::exchange(scheduled.is_defragmenting, true))
       defragmenting_.push_back(&scheduled);
   }
   schedule.end_visit(scheduled);

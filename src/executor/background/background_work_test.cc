@@ -9,6 +9,8 @@
 #include "executor/locks/shard_guard.h"
 #include "executor/testing/test_executor.h"
 #include "keyspace/sliced_walk.h"
+#include "keyspace/upkeep.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut::testing {
 namespace {
@@ -70,6 +72,50 @@ TEST_CASE("background work: a busy shard is passed over, and gets its turn soon"
   intruder.unlock();
   work.on_timer(monotonic_clock_ms());
   CHECK(served.contains(1));
+}
+
+TEST_CASE("background work: the slices of a tick make one visit, and hold no shard in between") {
+  Harness h;
+  h.server.tracking.prepare();
+  put_keys(h.server, "old:", 20 * kKeys);
+  REQUIRE(try_with_shards(h.server, h.server.shards.all(), [&] {
+    for (Shard* shard : h.server.shards) shard->keyspace.flush_all();
+  }));
+  BackgroundWork work(h.server, 0, h.mailbox);
+  std::multiset<uint32_t> served;
+  work.add([&](const ShardSlice& slice) {
+    served.insert(slice.shard.lock.id());
+    return NextSlice::kIdle;
+  });
+  const auto tick = [&] {
+    int64_t wait_ms = work.on_timer(monotonic_clock_ms());
+    for (; work.has_visits_left(); wait_ms = work.continue_visits(monotonic_clock_ms()))
+      CHECK(holds_no_shard());
+    return wait_ms;
+  };
+  tick();
+  CHECK(served == std::multiset<uint32_t>{0, 1, 2, 3});
+  while (tick() != INT64_MAX) continue;
+  for (Shard* shard : h.server.shards)
+    with_shard(h.server, shard->lock.id(), [&] { CHECK(!shard->keyspace.upkeep().free_piece()); });
+}
+
+TEST_CASE("background work: a slice grows with the turns before it, and with the memory") {
+  SlicePace pace;
+  const auto slice_us = [&](int64_t turn_us, uint64_t used_mib) {
+    pace.pause(0);
+    return pace.begin_slice(turn_us, used_mib << 20) - turn_us;
+  };
+  CHECK(slice_us(10, 500) == SlicePace::kSliceUsMin);
+  CHECK(slice_us(700, 500) == SlicePace::kSliceUsMin);
+  for (int i = 0; i < 50; i++) slice_us(700, 500);
+  CHECK(slice_us(700, 500) > 690);
+  CHECK(slice_us(1'000'000, 500) == SlicePace::kSliceUsMax);
+  for (int i = 0; i < 50; i++) slice_us(10, 500);
+  CHECK(slice_us(10, 100) == SlicePace::kSliceUsMin);
+  CHECK(slice_us(10, 108) == 1024);
+  CHECK(slice_us(10, 132) == SlicePace::kSliceUsMax);
+  CHECK(pace.begin_slice(9000, 0) == 9000 + SlicePace::kSliceUsMin);  // A sleep is no turn.
 }
 
 constexpr int64_t kHourMs = 3'600'000;

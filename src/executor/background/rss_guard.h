@@ -4,8 +4,9 @@
 // Freed values of one size leave gaps that values of another size cannot use. Background work
 // returns these gaps to the system slowly (defrag_pace.h, main/memory_trimmer.h), and clients can
 // write faster than that. So each loop checks the RSS between its turns. If the RSS has grown and
-// is close to the bound in docs/caching/memory.md, the loop releases gaps before it reads more
-// requests. This work is proportional to the growth, so writers slow down to the rate at which
+// is close to the bound in docs/caching/memory.md, the loop owes time for releasing gaps, in
+// proportion to the growth. It pays that debt in slices between its turns. If the bound is about to
+// be reached, it pays before it reads more requests, so writers slow down to the rate at which
 // memory is released.
 //
 // Owner: the loop's thread. Cost: nothing without a maxmemory. Otherwise one system call each
@@ -33,17 +34,23 @@ class RssGuard {
   // REQUIRES: the thread holds no shard.
   void after_turn(int64_t now_ms) {
     if (server_.options.current().maxmemory != 0 && now_ms >= next_look_ms_) look(now_ms);
+    if (has_debt()) pay_slice();
   }
+  bool has_debt() const { return debt_us_ > 0; }  // While it is true, the loop does not sleep.
 
  private:
   void look(int64_t now_ms);
-  void empty_spans(size_t gaps_kept, size_t slices);
-  void give_back(size_t kept);
+  void pay_slice();
+  void shrink_to(size_t resident, int64_t budget_us);
+  void empty_spans();
+  void give_back();
 
   Server& server_;
   Mailbox& loop_;
+  int64_t debt_us_ = 0;
+  size_t shards_left_ = 0;  // The debt ends when so many more shards have nothing left to release.
   int64_t next_look_ms_ = 0;
-  size_t resident_before_ = SIZE_MAX;  // RSS in bytes at the end of the last look()
+  size_t resident_before_ = SIZE_MAX;  // lowest RSS in bytes since the last look() began
   size_t next_shard_ = 0;              // index of the shard at which empty_spans() continues
 };
 

@@ -68,11 +68,9 @@ void ShardSchedule::push_chosen(ScheduledShard& scheduled, bool only_expires) {
   if (!std::exchange(scheduled.is_chosen, true)) chosen_.push_back(&scheduled);
 }
 
-ScheduledShard& ShardSchedule::take_chosen() {
-  ScheduledShard& scheduled = *chosen_.front();
+void ShardSchedule::pop_chosen() {
+  first_chosen().is_chosen = false;
   chosen_.pop_front();
-  scheduled.is_chosen = false;
-  return scheduled;
 }
 
 // A visit that only expires keys counts as any other holder of the lock, so a full visit follows.

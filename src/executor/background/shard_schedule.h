@@ -37,6 +37,7 @@ struct ScheduledShard {
   bool is_chosen = false;
   bool only_expires = false;  // true if the coming visit only expires keys, and runs no ShardCron
   bool is_defragmenting = false;
+  bool is_overdue = false;    // true if the last visit has left overdue work
   int64_t busy_since_ms = 0;  // monotonic time since which visits have found the shard busy, or 0
   // Stays alive while an upkeep job waits in the busy shard's queue, because that job owns it. This
   // keeps a second job from being queued.
@@ -57,7 +58,8 @@ class ShardSchedule {
   // Adds the shards that need a visit to the list of chosen shards. `now_ms` is monotonic.
   void choose(int64_t now_ms);
   size_t chosen() const { return chosen_.size(); }
-  ScheduledShard& take_chosen();
+  ScheduledShard& first_chosen() { return *chosen_.front(); }
+  void pop_chosen();
   void push_chosen(ScheduledShard& scheduled, bool only_expires = false);
   // Re-arms the shard's flags, and notes when its next key expires.
   // REQUIRES: the shard is still held.

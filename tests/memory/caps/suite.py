@@ -5,10 +5,12 @@ COBNUT_TEST_BINARY is ignored, because a sanitizer cannot start under a cap on a
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import dropped_values, gaps, huge_samples, long_replies, many_threads, open_files, saves, small_container
+from . import (dropped_values, gaps, huge_samples, long_replies, many_threads, open_files, saves, short_lives,
+               small_container)
 
-SCENARIOS = tests_in(long_replies, huge_samples, open_files, gaps, many_threads, saves, dropped_values, small_container)
-SUITE = Suite(__doc__, SCENARIOS, seconds=44, allows_sanitizers=False)
+SCENARIOS = tests_in(long_replies, huge_samples, open_files, gaps, many_threads, saves, dropped_values, small_container,
+                     short_lives)
+SUITE = Suite(__doc__, SCENARIOS, seconds=48, allows_sanitizers=False)
 
 
 def main() -> int:
