@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/machine_memory.h"
 #include "base/numbers.h"
+#include "base/yield.h"
 #include "config/option_table.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/stores/outbox_records.h"
@@ -220,6 +221,7 @@ Status DumpSaver::write_bgsave(bool* has_met_reserve) {
   if (written.ok()) written = (*file)->finish();
   *has_met_reserve = (*file)->has_met_reserve();
   if (!written.ok()) return written;
+  drop_cached_pages(path_);  // Otherwise replace() would free them all in one system call.
   const MutexLock lock(replacing_);
   if (cancelled_.load()) return Error{"cancelled"};
   return (*file)->replace();

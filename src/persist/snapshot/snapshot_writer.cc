@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/yield.h"
 #include "executor/locks/shard_guard.h"
 #include "persist/cold_faults.h"
 #include "persist/snapshot/cold_key_writer.h"
@@ -126,10 +127,12 @@ Status SnapshotWriter::write_put_aside(Target& to) {
 // Writes and clears the records of a shard. If they end inside a key, its other slices follow.
 Status SnapshotWriter::write_records(size_t index, int db, rdb::KeyRecords& records, Target& to) {
   while (true) {
+    yield_core();  // for the commands that have waited for the shard
     if (Status written = to.file.add(db, records); !written.ok()) return written;
     const bool is_cut = records.is_cut();
     records.clear();
     resume_writers();
+    yield_core();
     if (!is_cut) return Ok{};
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
     with_shard(server_, index,

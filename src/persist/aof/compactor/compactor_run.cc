@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/yield.h"
 #include "executor/locks/shard_guard.h"
 #include "persist/aof/compactor/compaction_pace.h"
 #include "persist/aof/compactor/compactor.h"
@@ -64,6 +65,7 @@ class Compactor::Pace {
   }
   // After a slice. One that has copied nothing has no reason to wait for the disk.
   void keep() {
+    yield_core();
     if (std::exchange(copied_before_, copied()) == copied()) return;
     while (!compactor_.stopped() && is_ahead()) std::this_thread::sleep_for(kPollInterval);
   }

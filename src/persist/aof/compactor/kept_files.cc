@@ -55,7 +55,10 @@ void KeptFiles::flush(Generation& generation, bool ends) {
   if (error_ == 0 && !generation.open.records.empty()) error_ = write(generation);
   generation.open.records.clear();
   if (!ends) return;
-  if (error_ == 0 && generation.file != nullptr) error_ = generation.file->sync();
+  if (error_ == 0 && generation.file != nullptr) {
+    generation.file->prepare_sync(generation.file->size());
+    error_ = generation.file->sync();
+  }
   generation = {.area = generation.area};
 }
 

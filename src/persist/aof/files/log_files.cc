@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/disk_reserve.h"
 #include "base/files.h"
+#include "base/yield.h"
 #include "config/option_checks.h"
 #include "persist/aof/files/log_newest.h"
 
@@ -227,6 +228,8 @@ int StreamFile::sync() {
   if (error == 0) note_synced(size_);
   return error;
 }
+
+void StreamFile::prepare_sync(uint64_t size) const { start_writeback(file_, synced_, size); }
 
 int StreamFile::sync_beside_writes() const { return fdatasync(file_) == 0 ? 0 : errno; }
 

@@ -106,6 +106,8 @@ class StreamFile {
   // before the first.
   int sync_beside_writes() const;
   void note_synced(uint64_t size) { synced_ = size; }
+  // Starts the writeback of the first `size` bytes, beside writes too. It yields (base/yield.h).
+  void prepare_sync(uint64_t size) const;
   // It returns when the name is on disk. Another thread may append meanwhile.
   int take_final_name(int directory);
   int replace_header(const FileHeader& header);  // and syncs

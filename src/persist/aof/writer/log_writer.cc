@@ -284,7 +284,13 @@ bool LogWriter::sync_oldest_file(Turn turn) {
   const bool was_named = file.is_named();
   const int64_t began_ms = monotonic_clock_ms();
   int error = 0;
-  if (!file.is_synced()) wait_with(turn, [&] { error = file.sync_beside_writes(); });
+  const auto sync_file = [&] {
+    // With appendfsync always the replies wait for the sync itself, so a yield would delay them.
+    if (turn == Turn::kLent && fsync_policy_.load() != FsyncPolicy::kAlways)
+      file.prepare_sync(size);
+    error = file.sync_beside_writes();
+  };
+  if (!file.is_synced()) wait_with(turn, sync_file);
   synced_ms_ = monotonic_clock_ms();
   if (synced_ms_ - began_ms >= kSlowSyncMs) server_.aof.slow_syncs.fetch_add(1);
   if (error != 0) return disk_failed("sync", error), false;

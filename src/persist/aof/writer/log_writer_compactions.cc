@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/yield.h"
 #include "command_api/changes/record.h"
 #include "persist/aof/writer/log_writer.h"
 
@@ -152,10 +153,11 @@ void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
     for (const uint32_t number : kept) names.push_back({FileHeader::Kind::kKept, number});
     std::erase_if(names, [&](FileName name) { return marked.contains(name); });
     for (const FileName name : names) {
+      const std::string path = directory_->path() + "/" + file_name(name.number, name.kind);
+      drop_cached_pages(path);
       const int error = directory_->remove(name.number, name.kind);
       if (error == 0 || error == ENOENT) continue;
-      log::warning("aof", "cannot delete %s/%s: %s", directory_->path().c_str(),
-                   file_name(name.number, name.kind).c_str(), strerror(error));
+      log::warning("aof", "cannot delete %s: %s", path.c_str(), strerror(error));
     }
   });
   for (const FileName name : names) files_.erase(name);
