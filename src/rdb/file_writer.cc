@@ -19,7 +19,7 @@
 namespace cobnut::rdb {
 namespace {
 
-constexpr uint64_t kSyncedAtOnce = 4 << 20;  // bytes
+constexpr uint64_t kSyncedAtOnce = 1 << 20;  // bytes: the kernel keeps the core for a whole piece
 
 std::string header_of(uint16_t version) {
   char text[kFileHeaderBytes + 1];

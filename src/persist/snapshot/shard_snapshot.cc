@@ -13,6 +13,8 @@ constexpr size_t kKeysAtOnce = 32;              // keys between two looks at the
 constexpr size_t kNameOverheadBytes = 64;       // a node of the set with its string, and a bucket
 constexpr size_t kStubOverheadBytes = 256;      // a ColdKey with its entry and its load, about
 constexpr size_t kNameBytesPerCall = 64 << 10;  // bytes of names between calls of on_put_aside
+// The saver compresses and writes one piece between two yields (base/yield.h).
+constexpr size_t kPutAsidePieceBytes = 32 << 10;
 
 }  // namespace
 
@@ -112,8 +114,7 @@ void ShardSnapshot::before_change(int db, const Key& key, const Entry* entry, Ch
   if (rdb::SlicedRecord::suits(*entry, *keyspace_))
     return put_aside_sliced(database, key.bytes, *entry);
   std::vector<rdb::KeyRecords>& pieces = database.put_aside;
-  if (pieces.empty() || pieces.back().size() >= rdb::KeyRecords::kBytesMax)
-    pieces.emplace_back(form_);
+  if (pieces.empty() || pieces.back().size() >= kPutAsidePieceBytes) pieces.emplace_back(form_);
   rdb::KeyRecords& piece = pieces.back();
   const size_t before = piece.size();
   piece.add(key.bytes, *entry, *keyspace_, now_ms_);
