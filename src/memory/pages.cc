@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/poison.h"
+#include "base/yield.h"
 #include "memory/process_memory.h"
 
 namespace cobnut {
@@ -45,7 +46,7 @@ constexpr uint64_t kTicksBeforeMove = 100;
 constexpr int64_t kMovesShare = 100;         // moves take 1/100 of a core's time at most
 constexpr uint64_t kTicksBetweenLooks = 10;  // at a page with dirty spans
 constexpr int64_t kTendUs = 20'000;          // the system takes 30 us for a MiB that is given back
-constexpr int64_t kRelieveUs = 500;
+constexpr int64_t kRelieveUs = 100;
 constexpr int kFruitlessLooksMax = 64;
 // A page on huge pages is only broken up for the sake of so many free spans: 1/4 of it.
 constexpr size_t kHugeFreeShare = 4;
@@ -348,6 +349,11 @@ void PagePool::purge_decayed(int64_t deadline_us, bool only_surplus) {
       continue;
     }
     purge_spans(page, due);
+    if (!only_surplus) {  // The caller is tick(), on the main thread.
+      mutex_.unlock();
+      yield_core();
+      mutex_.lock();
+    }
     if (monotonic_clock_us() >= deadline_us) return;
   }
 }
