@@ -40,6 +40,7 @@ from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
                    peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
+from .rows import latency
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -96,7 +97,7 @@ def row_names() -> list[str]:
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             suggestions.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
-            crowds.ROW_NAMES + list(peaks.ROWS) +
+            crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
@@ -307,6 +308,7 @@ class Bench:
                        TierSetting(self.alone, self.options.quick, self.options.tier_floor))
             host_rows.run(placed, HostSetting(self.beside_peer, self.options.earlier))
             run_eviction_rows(self.options, self.beside_peer)
+            placed.run(latency.PAGE, latency.ROWS, latency.Measurements(self.beside_peer))
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
@@ -352,6 +354,9 @@ def compare(options: argparse.Namespace) -> None:
         return
     if has_only(options, "eviction"):
         run_eviction_rows(options, run)
+        return
+    if has_only(options, "latency"):
+        placed_rows(options).run(latency.PAGE, latency.ROWS, latency.Measurements(run))
         return
     if has_only(options, "hosts"):
         host_rows.run(placed_rows(options), HostSetting(run, options.earlier))
@@ -456,9 +461,9 @@ def parse_options() -> argparse.Namespace:
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
         parser.error("--json-module needs the module's file, and a --peer that loads it")
     can_compare = (options.rows in ("", "cores") or has_only(options, "hosts") or has_only(options, "eviction") or
-                   has_only(options, "commands", "costs"))
+                   has_only(options, "commands", "costs") or has_only(options, "latency"))
     if options.compare and (options.peer or not can_compare):
-        parser.error("--compare takes no --peer, and no other rows than cores, `commands,costs`, hosts or eviction")
+        parser.error("--compare takes no --peer, and only the rows cores, `commands,costs`, hosts, latency or eviction")
     needed = ["cobnut"] if options.trace or has_only(options, "eviction") else ["cobnut", "cores"]
     if options.earlier and not all(Path(options.earlier, name).is_file() for name in needed):
         parser.error(f"--earlier needs a folder with {' and '.join(needed)}")

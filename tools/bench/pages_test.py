@@ -9,9 +9,9 @@ from xml.etree import ElementTree
 
 from tests.harness import ROOT
 
-from .report import pages, plot
+from .report import pages, percentile_plot, plot
 from .report.figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
-from .rows import cores
+from .rows import cores, latency
 from .rows.hosts import rows as host_rows, shard_rows
 from .rows.search import curves, rows
 from .rows.search.setting import Result
@@ -184,6 +184,19 @@ class Hosts(unittest.TestCase):
         self.assertEqual(table.figures, [Figure("GET", [2, 1.3, 1.1])])
         self.assertEqual([line.split()[-2] for line in pages.targets([Table("", "", targets)]).splitlines()[2:]],
                          ["aim", "MISSED", "must"])
+
+
+class Latency(unittest.TestCase):
+    def test_each_row_has_one_place_in_the_real_page(self) -> None:
+        self.assertEqual(pages.MARKED.findall(Path(ROOT, latency.PAGE).read_text(encoding="utf-8")),
+                         [row.replace("_", " ") for row in latency.ROWS])
+
+    def test_the_charts_share_a_logarithmic_scale(self) -> None:
+        cases = {f"{ms} ms": [[ms] * len(percentile_plot.PERCENTILES)] for ms in (0.1, 1, 10)}
+        lines = ElementTree.fromstring(percentile_plot.draw("", ["A & <B>"], cases)).iter(f"{SVG}polyline")
+        low, middle, high = (float(line.attrib["points"].rpartition(",")[2]) for line in lines)
+        self.assertGreater(low, middle)
+        self.assertAlmostEqual(low - middle, middle - high)
 
 
 class Manual(unittest.TestCase):
