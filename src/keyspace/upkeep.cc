@@ -14,9 +14,9 @@ bool Upkeep::run(int64_t budget_us) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
   const bool expires_more = expire_slice(deadline_us);
   bool more = free_slice(deadline_us);
+  parts_.entries.layouts().release_unused();
   if (expires_more) return true;  // Shrinking now would rehash keys that are about to be removed.
   more |= shrink_slice(deadline_us);
-  parts_.entries.layouts().release_unused();
   return more || free_slice(deadline_us);  // shrinking retires empty tables
 }
 
