@@ -205,7 +205,10 @@ def arguments():
                         help="the servers of the suite compress their values, after a tiny sample")
     parser.add_argument("--compress-all", action="store_true",
                         help="with --mode external: the same for every string, even if it is short or grows")
+    parser.add_argument("--layouts", action="store_true", help="with --mode external: every packed hash gets a layout")
     options = parser.parse_args()
+    if options.layouts and (options.mode != "external" or options.update):
+        parser.error("--layouts needs --mode external, and has no results to update")
     if options.mode == "failover" and (options.update or options.tls or options.compression):
         parser.error("--mode failover takes neither --tls nor --compression, and has no results to update")
     if options.compress_all and options.mode != "external":
@@ -301,6 +304,7 @@ def main():
     binary = server if options.binary == "valkey" else options.binary
     tests = suite_of(options, binary, server, options.mode)
     tests.compresses, tests.compresses_all = options.compression, options.compress_all
+    tests.forces_layouts = options.layouts
     reference = table.read_reference(table.CLUSTER_REFERENCE if options.mode == "cluster" else table.REFERENCE)
     own = list(reference)
     if options.mode == "external" and not options.cluster_mode:  # these need servers that we start

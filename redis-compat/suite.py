@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 
-from tests.harness import Server, compression
+from tests.harness import Server, compression, layouts
 
 # Seconds without a word from a unit after which it is ended. The suite's own limit is 20 minutes.
 SILENCE_MAX = 300
@@ -104,6 +104,7 @@ class Suite:
         self.certificates = ""  # their folder; empty: the units run without TLS
         self.compresses = False  # the servers do, after a tiny sample
         self.compresses_all = False  # in external mode: also the strings that are short or do not shrink
+        self.forces_layouts = False  # in external mode: every packed hash gets a layout
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(os.path.join(folder, "src"))
         os.makedirs(os.path.join(folder, "logs"))
@@ -128,6 +129,8 @@ class Suite:
                     compression.turn_on_for_all(server)
                 elif self.compresses:
                     compression.turn_on(server)
+                if self.forces_layouts:
+                    layouts.force(server)
                 self.run(outcome, ["--host", "127.0.0.1", "--port", str(server.port)], progress)
                 status = server.process.poll()
                 if status is not None:

@@ -1,7 +1,7 @@
 """Differential tester: the same random commands to a reference server and to ours, reply by reply.
 
 usage: python3 -m tests.differ [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N]
-                               [--count N] [--resp 2|3|both] [--all] [--compression]
+                               [--count N] [--resp 2|3|both] [--all] [--compression] [--layouts]
 
 The reference is valkey-server 8.0.1, which answers as Redis 7.2 (redis-compat/fetch gets it); `redis` is Debian's
 redis-server 7.0.15.
@@ -30,7 +30,7 @@ import signal
 import sys
 import time
 
-from tests.harness import Client, Server, compression, needs, resp
+from tests.harness import Client, Server, compression, layouts, needs, resp
 
 from . import generators, rules, state, sweeps
 from .generators.arguments import line
@@ -353,6 +353,7 @@ def arguments():
     parser.add_argument("--resp", choices=["2", "3", "both"], default="both")
     parser.add_argument("--all", action="store_true", help="go on after a difference, without that command")
     parser.add_argument("--compression", action="store_true", help="our server compresses, after a tiny sample")
+    parser.add_argument("--layouts", action="store_true", help="our server gives every packed hash a layout")
     options = parser.parse_args()
     options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
     options.types = options.types.split(",")
@@ -374,6 +375,8 @@ def main():
     with ours_server, reference_server(options.reference, FLAGS) as theirs_server:
         if options.compression:
             compression.turn_on(ours_server)
+        if options.layouts:
+            layouts.force(ours_server)
         for protocol in protocols:
             rng = random.Random("%d/%d" % (options.seed, protocol))
             generator = generators.Generator(rng, options.types, documents(theirs_server))
