@@ -43,6 +43,7 @@ from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exc
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
+from .rows.hashes import rows as hash_rows
 from .rows.hosts import rows as host_rows
 from .rows.hosts.setting import Setting as HostSetting
 from .rows.search import rows as search_rows
@@ -96,6 +97,7 @@ def row_names() -> list[str]:
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             suggestions.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
+            list(hash_rows.ROWS) +
             crowds.ROW_NAMES + list(peaks.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
@@ -307,6 +309,7 @@ class Bench:
                        TierSetting(self.alone, self.options.quick, self.options.tier_floor))
             host_rows.run(placed, HostSetting(self.beside_peer, self.options.earlier))
             run_eviction_rows(self.options, self.beside_peer)
+            hash_rows.run(placed, self.beside_peer, self.options.earlier)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
@@ -325,7 +328,7 @@ def command_of(options: argparse.Namespace, row: str = "") -> str:
     words += ["--pgvector /path/to/bin"] if options.pgvector else []
     words += ["--tier-floor /path/to/floor"] if options.tier_floor else []
     words += ["--caffeine /path/to/caffeine"] if options.caffeine else []
-    words += ["--earlier /path/to/earlier"] if options.earlier and row.startswith("eviction") else []
+    words += ["--earlier /path/to/earlier"] if options.earlier and row.startswith(("eviction", "hashes")) else []
     words += [f"--replay-seconds {options.replay_seconds}"] if options.replay_seconds is not None else []
     words += [f"--host-cores {options.host_cores}"] if options.host_cores else []
     words += [f"--scale {options.scale:g}"] if options.scale != 1 else []
@@ -352,6 +355,9 @@ def compare(options: argparse.Namespace) -> None:
         return
     if has_only(options, "eviction"):
         run_eviction_rows(options, run)
+        return
+    if has_only(options, "hashes"):
+        hash_rows.run(placed_rows(options), run, options.earlier)
         return
     if has_only(options, "hosts"):
         host_rows.run(placed_rows(options), HostSetting(run, options.earlier))
@@ -416,14 +422,14 @@ def parse_options() -> argparse.Namespace:
                         help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")
     parser.add_argument("--earlier", default="", metavar="FOLDER",
                         help="has cobnut and cores of another version, to judge hosts_model and hosts_threads;\n"
-                             "the rows eviction and --trace need only its cobnut")
+                             "the rows eviction, hashes and --trace need only its cobnut")
     parser.add_argument("--host-cores", type=int, default=0, metavar="N",
                         help="gives our one thread the default shards of N cores, in place of 16 shards")
     parser.add_argument("--compare", nargs="+", default=[], metavar="PROGRAM",
                         help="in place of the rows: the manual's figures and the targets, beside all these servers")
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
-                             "with `--rows cores`, commands or costs too: rewrite only their parts;\n"
+                             "with `--rows cores`, commands, costs or hashes too: rewrite only their parts;\n"
                              "with `--rows json,bloom`, follow, search, tier, hosts or eviction: rewrite their parts")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
@@ -456,10 +462,10 @@ def parse_options() -> argparse.Namespace:
     if options.json_module and not (options.peer and os.path.isfile(options.json_module)):
         parser.error("--json-module needs the module's file, and a --peer that loads it")
     can_compare = (options.rows in ("", "cores") or has_only(options, "hosts") or has_only(options, "eviction") or
-                   has_only(options, "commands", "costs"))
+                   has_only(options, "commands", "costs") or has_only(options, "hashes"))
     if options.compare and (options.peer or not can_compare):
-        parser.error("--compare takes no --peer, and no other rows than cores, `commands,costs`, hosts or eviction")
-    needed = ["cobnut"] if options.trace or has_only(options, "eviction") else ["cobnut", "cores"]
+        parser.error("--compare takes no --peer, and only the rows cores, `commands,costs`, hashes, hosts or eviction")
+    needed = ["cobnut"] if options.trace or has_only(options, "eviction", "hashes") else ["cobnut", "cores"]
     if options.earlier and not all(Path(options.earlier, name).is_file() for name in needed):
         parser.error(f"--earlier needs a folder with {' and '.join(needed)}")
     return options

@@ -12,6 +12,7 @@ from tests.harness import ROOT
 from .report import pages, plot
 from .report.figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
 from .rows import cores
+from .rows.hashes import rows as hash_rows
 from .rows.hosts import rows as host_rows, shard_rows
 from .rows.search import curves, rows
 from .rows.search.setting import Result
@@ -157,6 +158,12 @@ class Search(unittest.TestCase):
             rows.write(row, result, "a machine", "make it", root)
             self.assertEqual((root / rows.PAGE).read_text(encoding="utf-8").count("`make it`"), written)
             self.assertEqual(len(ElementTree.parse(root / f"docs/benchmarks/{row}.svg").findall(f"{SVG}polyline")), 2)
+
+
+class Hashes(unittest.TestCase):
+    def test_each_row_has_one_place_in_the_real_page(self) -> None:
+        self.assertEqual(pages.MARKED.findall(Path(ROOT, hash_rows.PAGE).read_text(encoding="utf-8")),
+                         [row.replace("_", " ") for row in hash_rows.ROWS])
 
 
 class Tier(unittest.TestCase):

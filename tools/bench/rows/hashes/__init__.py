@@ -1,0 +1,1 @@
+"""The rows `hashes`: what shared field names save and cost."""
