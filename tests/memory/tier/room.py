@@ -25,9 +25,11 @@ def test_what_goes_down(fixture: TierFixture) -> None:
     write(node, cold | hot)
     document = b'{"text":"%s"}' % value_of("document")
     send(node, [("HSET", "packed", *fields), ("JSON.SET", "document", "$", document), ("RPUSH", "list", *fields),
-                ("HSET", "table", "field", value_of("table")), ("SADD", "set", *fields)])
-    node.press(*cold, "packed", "document")
-    assert not any(map(node.is_cold, [*hot, "list", "table", "set"]))
+                ("HSET", "table", "field", value_of("table", size=5000)), ("SADD", "set", *fields),
+                ("HSET", "long value", "field", value_of("long value")),
+                ("HSETEX", "field TTL", "EX", 9000, "FIELDS", len(fields) // 2, *fields)])
+    node.press(*cold, "packed", "long value", "document")
+    assert not any(map(node.is_cold, [*hot, "list", "table", "field TTL", "set"]))
     check_values(node, cold | hot)
     assert node.ask("HVALS", "packed") == fields[1::2] and node.ask("JSON.GET", "document") == document
 
