@@ -77,7 +77,7 @@ def test_used_memory(fixture: HashFixture) -> None:
     write_rows(server, rows)
     assert sum(sizes(server, rows)) < name_bytes / 5 and layouts.memory_bytes(server) > name_bytes
     until("only the asking client is left", lambda: server.info("clients")["connected_clients"] == "1")
-    assert used_memory(server) - before > name_bytes
+    until("used_memory has the layouts", lambda: used_memory(server) - before > name_bytes)
     server.order("FLUSHALL")
     until("the memory is free", lambda: used_memory(server) - before < name_bytes / 2)
 
