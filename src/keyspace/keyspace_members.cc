@@ -22,7 +22,7 @@ void Keyspace::set_members_expire(Table& t, const Found& found, bool do_expire) 
   t.set_members_expire(found, do_expire);
 }
 
-// Removes some expired members. Returns true if the key still exists. Its entry may have moved then.
+// Removes some expired members. Returns true if the key still exists. Its entry may have moved.
 bool Keyspace::reap_members(Table& t, const Key& key, Found& found) {
   constexpr size_t kReapedAtOnce = 256;
   if (found->next_member_deadline_ms() >= now_ms_) return true;

@@ -1,6 +1,6 @@
-// A hash is written as a listpack if OBJECT ENCODING says so, and else field by field. Fields with deadlines are written as
-// Redis 7.4 does, in a type that 7.0 refuses, or as the reader wants them. Those that have expired
-// are left out.
+// A hash is written as a listpack if OBJECT ENCODING says so, and else field by field. Fields with
+// deadlines are written as Redis 7.4 does, in a type that 7.0 refuses, or as the reader wants them.
+// Those that have expired are left out.
 #include <algorithm>
 
 #include "base/random.h"

@@ -1,7 +1,7 @@
 // Detects background work that arises without any shard being locked: options change, the clock is
-// set, a dictionary or a layout is learned, or memory is above a limit. The first loop checks on behalf of all
-// loops, so that the others can sleep. It compares the state with the previous one, so the threads
-// that change it need not send a notification.
+// set, a dictionary or a layout is learned, or memory is above a limit. The first loop checks on
+// behalf of all loops, so that the others can sleep. It compares the state with the previous one,
+// so the threads that change it need not send a notification.
 //
 // Owner: the first loop's thread.
 #pragma once

@@ -1,5 +1,6 @@
 // The part of EntryStore for values in another form, which refer to something outside of the shard:
-// a compressed value to its dictionary (Z2), a packed hash to its layout (H1), and a stub to its segment (T2).
+// a compressed value to its dictionary (Z2), a packed hash to its layout (H1), and a stub to its
+// segment (T2).
 #include <algorithm>
 
 #include "keyspace/hashes/packed_hash.h"

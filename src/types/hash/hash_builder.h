@@ -27,8 +27,8 @@ class HashBuilder {
   // MemberTable::Forecast.
   MemberTable& make_table();
   size_t size() const;
-  // Returns the hash for Keyspace::put(). A packed one is a view into the builder. The builder owns a
-  // table until the caller calls stored() after a successful put().
+  // Returns the hash for Keyspace::put(). A packed one is a view into the builder. The builder owns
+  // a table until the caller calls stored() after a successful put().
   // REQUIRES: size() > 0, and no field is added afterwards.
   Value value();
   void stored() { table_ = nullptr; }

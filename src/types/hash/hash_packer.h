@@ -47,7 +47,7 @@ class HashPacker {
   struct Field {
     TextOrInteger value;
     int64_t deadline_ms;
-    char digits[kIntTextMax];  // of a name that is an integer
+    char digits[kIntTextMax];  // the text of a name that is an integer
   };
   struct Buffers {
     std::vector<Bytes> names;

@@ -1,4 +1,4 @@
-// Hashes in layouts: that they equal a plain list of fields, and which layouts are learned and freed.
+// Compares hashes in layouts with a plain list of fields, and checks what is learned and freed.
 #include <doctest/doctest.h>
 
 #include <algorithm>
