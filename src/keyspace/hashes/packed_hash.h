@@ -49,6 +49,8 @@ enum Prefix : uint8_t {
   kToColumn6 = 0xc0  // 64 codes
 };
 constexpr size_t kTimeBytes = 6;
+// HPERSIST leaves this in place of a deadline, so that the entry need not move.
+constexpr int64_t kRemovedDeadline = (int64_t{1} << 8 * kTimeBytes) - 1;
 constexpr size_t kFieldOverheadMax = 2 + 1 + kTimeBytes + 2 * packed_text::kHeadBytesMax;
 
 inline int64_t read_time(const char* at) {
@@ -126,7 +128,9 @@ struct PackedField {
 
   explicit operator bool() const { return value != nullptr; }
   int64_t deadline_ms() const {
-    return deadline == value ? INT64_MAX : packed_hash::read_time(deadline + 1);
+    if (deadline == value) return INT64_MAX;
+    const int64_t unix_ms = packed_hash::read_time(deadline + 1);
+    return unix_ms == packed_hash::kRemovedDeadline ? INT64_MAX : unix_ms;
   }
 };
 

@@ -9,6 +9,8 @@
 namespace cobnut {
 namespace {
 
+static_assert(kStoredDeadlineMax < packed_hash::kRemovedDeadline);
+
 template <typename Change>
 void change_hash_header(std::span<char> blob, const Change& change) {
   PackedHashHeader header = PackedHashHeader::at(blob.data());
@@ -135,10 +137,10 @@ void HashEdit::note_own_name(Bytes field) {
 bool HashEdit::set_packed_deadline(Bytes field, int64_t deadline_ms) {
   const PackedField old = PackedHash(blob_.data()).find(field);
   ASSERT(old && old.deadline_ms() >= keyspace_.now_ms());
-  char* const to =
-      splice(old.deadline, old.value, packed_hash::deadline_bytes(deadline_ms), deadline_ms);
+  if (deadline_ms == old.deadline_ms()) return true;
+  char* const to = splice(old.deadline, old.value, 1 + packed_hash::kTimeBytes, deadline_ms);
   if (to == nullptr) return false;
-  packed_hash::write_deadline(to, deadline_ms);
+  packed_hash::write_deadline(to, std::min(deadline_ms, packed_hash::kRemovedDeadline));
   has_lost_deadline_ |= deadline_ms == kNoDeadline;
   return true;
 }
