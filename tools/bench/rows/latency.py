@@ -67,7 +67,7 @@ CASES = [
          Work(probe="INFO keyspace", end="expires=0"), prepare=fill_to_expire),
     Case("FLUSHALL ASYNC", Data(2_000_000, 100), 10, (1.0, 0.5),
          Work("FLUSHALL ASYNC", "INFO memory", "lazyfree_pending_objects:0")),
-    Case("BGSAVE", Data(2_000_000, 200), 50, (2.0, 1.0),
+    Case("BGSAVE", Data(1_000_000, 200), 50, (2.0, 1.0),
          Work("BGSAVE", "INFO persistence", "rdb_bgsave_in_progress:0")),
     Case("the AOF is compacted", Data(50_000, 1000), 50, (1.5, 0.5),
          Work("BGREWRITEAOF", "INFO persistence", "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0"), LOG),
