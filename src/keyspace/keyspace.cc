@@ -497,7 +497,7 @@ WriteResult Keyspace::reform(int db, const Key& key, Found& found, const Value& 
 
 CollectionHeap& Keyspace::heap() { return parts_->entries.heap(); }
 
-ShardLayouts& Keyspace::layouts() { return parts_->entries.layouts(); }
+ShardLayouts& Keyspace::layouts() const { return parts_->entries.layouts(); }
 
 void Keyspace::set_integer(int db, const Key& key, Found found, int64_t value, Event event) {
   parts_->entries.set_integer(table(db)->handle_of(found), value);

@@ -260,7 +260,7 @@ class Keyspace {
   WriteResult reform(int db, const Key& key, Found& found, const Value& value);
   // Returns the heap from which new Collections must be allocated.
   CollectionHeap& heap();
-  ShardLayouts& layouts();  // the layouts that this shard's packed hashes use
+  ShardLayouts& layouts() const;  // the layouts that this shard's packed hashes use
   // Call this after a member of the collection has got a deadline. At that deadline,
   // the keyspace removes the expired members. The key is removed with its last member. A hash
   // also needs this call when it has lost its last deadline, for Entry::has_expiring_fields().

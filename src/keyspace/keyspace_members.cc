@@ -35,6 +35,8 @@ bool Keyspace::reap_members(Table& t, const Key& key, Found& found) {
   const size_t reaped = collection == nullptr ? packed_hash::reap(blob, now_ms_, note)
                                               : collection->reap(now_ms_, kReapedAtOnce, note);
   if (reaped == 0) return true;
+  if (collection == nullptr)
+    layouts().count_fields(found->hash_header().layout, -static_cast<int64_t>(reaped));
   if (found->type() == Type::kHash) parts_->field_ttls.expired.add(reaped);
   if (found->next_member_deadline_ms() == INT64_MAX) set_members_expire(t, found, false);
   const Event event = row_of(found->type()).members_expired;

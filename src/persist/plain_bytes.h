@@ -15,9 +15,10 @@ inline uint64_t cold_value_bytes(const Server& server) {
   return bytes;
 }
 
-// The bytes of values that compression and the tier keep out of memory. Any thread.
+// The bytes of values that compression, layouts and the tier keep out of memory. Any thread.
 inline uint64_t bytes_spared(const Server& server) {
-  return server.compression.stats().saved_bytes + cold_value_bytes(server);
+  return server.compression.stats().saved_bytes + server.sums.sizes().layout_saved_bytes +
+         cold_value_bytes(server);
 }
 
 }  // namespace cobnut

@@ -6,6 +6,7 @@
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/expiry/field_ttl_counts.h"
+#include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/table/segment.h"
 #include "keyspace/upkeep.h"
@@ -71,6 +72,7 @@ Sums::Sizes Sums::sizes() const {
     const ColdCounts& cold = shard.keyspace.cold_counts();
     sum.cold_keys += cold.keys.get();
     sum.cold_bytes += cold.bytes.get();
+    sum.layout_saved_bytes += shard.keyspace.layouts().saved_bytes();
   });
 }
 
@@ -149,6 +151,8 @@ Sums::Logged Sums::logged(const MapTable& maps) const {
     rest.keys = beyond(rest.keys, sum.keys);
     rest.bytes = beyond(rest.bytes, entry_bytes + sum.cold_bytes + compressed(map).saved_bytes);
   });
+  // Shared names are not counted by map, so each key gets an equal part of them.
+  rest.bytes += all.layout_saved_bytes / std::max<uint64_t>(all.keys, 1) * rest.keys;
   return rest;
 }
 

@@ -22,6 +22,7 @@ class Sums {
     uint64_t entry_bytes = 0, unpublished_bytes = 0;
     uint64_t pool_used = 0, pool_committed = 0;
     uint64_t cold_keys = 0, cold_bytes = 0;
+    uint64_t layout_saved_bytes = 0;
   };
   struct Activity {
     uint64_t hits = 0, misses = 0;  // without those of readers (ReaderCounters)
@@ -41,7 +42,8 @@ class Sums {
   };
   struct Logged {
     uint64_t keys = 0;
-    uint64_t bytes = 0;  // A compressed or cold value counts with its plain size.
+    // A compressed or cold value counts with its plain size, and a hash with its field names.
+    uint64_t bytes = 0;
   };
 
   explicit Sums(const ShardMap& shards);

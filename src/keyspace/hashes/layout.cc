@@ -13,6 +13,8 @@ Layout::Layout(std::span<const Bytes> names)
   ASSERT(!names.empty() && names.size() <= kColumnsMax);
   for (const Bytes name : names) text_.append(name);
   text_.shrink_to_fit();
+  constexpr size_t kLengthBytes = 3;  // two for the name, and one after the value
+  saved_bytes_per_field_ = text_.size() / names.size() + kLengthBytes;
   const char* text = text_.data();
   for (size_t column = 0; column < names.size(); column++) {
     DEBUG_ASSERT(column_of(names[column]) == kOwnName);

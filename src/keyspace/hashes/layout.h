@@ -52,12 +52,15 @@ class Layout {
     }
   }
   size_t text_bytes() const { return text_.size(); }  // total length of the names
+  // Returns about how many bytes a field takes more in a listpack than in this layout.
+  size_t saved_bytes_per_field() const { return saved_bytes_per_field_; }
   size_t memory_bytes() const;
 
  private:
   std::vector<Bytes> names_;  // views into text_
   size_t slot_mask_;
   std::vector<uint16_t> slots_;  // a hash table of columns, which is at most half full
+  size_t saved_bytes_per_field_;
   std::string text_;
 };
 

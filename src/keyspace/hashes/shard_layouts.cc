@@ -11,15 +11,17 @@ std::atomic<size_t> use_bytes_of_all_shards{0};
 
 }  // namespace
 
-void ShardLayouts::add_hash(LayoutNumber number) {
+void ShardLayouts::add_hash(LayoutNumber number, int64_t fields) {
   if (number == kNoLayout) return;
   ASSERT(hold(number) != nullptr);
   uses_[number].hashes++;
+  count_fields(number, fields);
 }
 
-void ShardLayouts::remove_hash(LayoutNumber number) {
+void ShardLayouts::remove_hash(LayoutNumber number, int64_t fields) {
   if (number == kNoLayout) return;
   ASSERT(number < uses_.size() && uses_[number].hashes > 0);
+  count_fields(number, -fields);
   if (--uses_[number].hashes == 0) may_hold_unused_ = true;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "keyspace/hashes/layout_table.h"
+#include "metrics/counters.h"
 
 namespace cobnut {
 
@@ -27,9 +28,15 @@ class ShardLayouts {
   }
   void release_unused();  // only Upkeep calls it (H2)
 
-  // Both ignore kNoLayout. REQUIRES: somebody has a reference to the layout.
-  void add_hash(LayoutNumber number);
-  void remove_hash(LayoutNumber number);
+  // These ignore kNoLayout. REQUIRES: somebody has a reference to the layout.
+  void add_hash(LayoutNumber number, int64_t fields);
+  void remove_hash(LayoutNumber number, int64_t fields);
+  void count_fields(LayoutNumber number, int64_t change) {  // for a hash that changes in place
+    if (number == kNoLayout) return;
+    saved_bytes_.add(static_cast<uint64_t>(change) * layout_table[number]->saved_bytes_per_field());
+  }
+  // Returns about how much larger these hashes are in a file. Any thread may call it.
+  uint64_t saved_bytes() const { return saved_bytes_.get(); }
 
   // Records that a hash stores names of its own, which a later layout may have.
   void note_own_names() { has_own_names_ = true; }
@@ -46,6 +53,7 @@ class ShardLayouts {
   void resize(size_t numbers);
 
   std::vector<Use> uses_;  // indexed by LayoutNumber
+  Counter saved_bytes_;
   bool may_hold_unused_ = false;
   bool has_own_names_ = false;
 };

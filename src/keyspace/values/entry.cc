@@ -81,13 +81,9 @@ size_t Entry::plain_size() const {
 }
 
 size_t Entry::expanded_size() const {
-  if (!is_packed_hash()) return plain_size();
-  constexpr size_t kLengthBytesOfField = 3;  // what a listpack needs more
-  const size_t fields = hash_header().fields;
-  const Layout* const layout = layout_table[hash_header().layout];
-  const size_t names =
-      layout == nullptr ? 0 : fields * layout->text_bytes() / layout->names().size();
-  return plain_size() + names + fields * kLengthBytesOfField;
+  const Layout* const layout = is_packed_hash() ? layout_table[hash_header().layout] : nullptr;
+  if (layout == nullptr) return plain_size();
+  return plain_size() + hash_header().fields * layout->saved_bytes_per_field();
 }
 
 PackedHashHeader Entry::hash_header() const {

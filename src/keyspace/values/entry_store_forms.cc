@@ -43,7 +43,7 @@ bool EntryStore::is_tierable(const Entry& entry, size_t least_bytes) const {
   if (entry.is_compressed()) return compressed_values_.add(entry.stored());
   if (entry.is_packed_hash()) {
     const PackedHashHeader header = entry.hash_header();
-    layouts_.add_hash(header.layout);
+    layouts_.add_hash(header.layout, header.fields);
     if (header.may_have_own_names) layouts_.note_own_names();
     if (header.has_deadlines) entry.set_flags(entry.flags() | kMembersExpire);
   }
@@ -56,7 +56,8 @@ bool EntryStore::is_tierable(const Entry& entry, size_t least_bytes) const {
 
 [[gnu::noinline]] void EntryStore::uncount_form(const Entry& entry) {
   if (entry.is_compressed()) return compressed_values_.remove(entry.stored());
-  if (entry.is_packed_hash()) layouts_.remove_hash(entry.hash_header().layout);
+  if (entry.is_packed_hash())
+    layouts_.remove_hash(entry.hash_header().layout, entry.hash_header().fields);
   if (!entry.is_cold()) return;
   const tier::Stub stub = entry.stub();
   tier_->segments.remove_stub(stub);

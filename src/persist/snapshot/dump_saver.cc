@@ -307,7 +307,7 @@ void DumpSaver::note_snapshot(bool is_whole) {
                static_cast<long long>(snapshot_pause_ms_ / 1000));
 }
 
-// In memory it needs about as much room as the keys would without compression and the tier.
+// In memory it needs about the room that the keys would without compression, layouts and the tier.
 bool DumpSaver::has_room_in_memory() const {
   return 2 * (server_.budget.used() + bytes_spared(server_)) < available_memory();
 }

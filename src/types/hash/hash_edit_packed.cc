@@ -119,6 +119,7 @@ std::optional<HashEdit::Set> HashEdit::set_packed(Bytes field, Bytes value, int6
   packed_text::write(packed_hash::write_deadline(to, deadline_ms), value);
   change_hash_header(blob_, [&](PackedHashHeader& header) {
     header.fields++;
+    keyspace_.layouts().count_fields(header.layout, 1);
     header.may_have_own_names |= has_own_name;
   });
   if (has_own_name) note_own_name(field);
@@ -150,6 +151,7 @@ bool HashEdit::erase_packed(Bytes field) {
   if (!old || old.deadline_ms() < keyspace_.now_ms()) return false;
   has_lost_deadline_ |= old.deadline_ms() != kNoDeadline;
   packed_hash::erase(blob_, old);
+  keyspace_.layouts().count_fields(PackedHashHeader::at(blob_.data()).layout, -1);
   resize(blob_.size());
   return true;
 }

@@ -145,6 +145,9 @@ TEST_CASE("a hash in a layout equals a list of its fields, with every kind of ma
       with_layout += rows.find(0) && rows.find(0)->hash_header().layout == layout.number();
     }
     CHECK(with_layout > 2000);
+    rows.keyspace.flush(0);
+    rows.settle();
+    CHECK(rows.keyspace.layouts().saved_bytes() == 0);
   }
 }
 

@@ -34,6 +34,17 @@ def test_dump(fixture: HashFixture) -> None:
         table.check(server)
 
 
+def test_aof_size_after_start(fixture: HashFixture) -> None:
+    """a start does not take the field names in the AOF for garbage that a compaction could free"""
+    server = fixture.server("--appendonly", "yes")
+    pairs = [word for column in range(30) for word in (f"a_long_name_of_the_counter_{column}", 1)]
+    send(server, (("HSET", f"row:{row}", *pairs) for row in range(3000)))
+    server.terminate()
+    server.start()
+    info = server.info("persistence")
+    assert int(info["aof_base_size"]) > 0.7 * int(info["aof_current_size"]), info
+
+
 def test_aof(fixture: HashFixture) -> None:
     """tables come back from the AOF after kill -9, before and after a compaction"""
     server, tables = fixture.server("--appendonly", "yes", "--appendfsync", "always"), []
