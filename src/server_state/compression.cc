@@ -12,6 +12,7 @@
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "server_state/server.h"
+#include "server_state/loaded_hashes.h"
 
 namespace cobnut {
 namespace {
@@ -113,6 +114,7 @@ void Compression::end_loading() {
   for (int round = 0; round < 2; round++) {  // a later shard may fill a sample for an earlier one
     for (Shard* shard : server_.shards) shard->repacker.compress_loaded();
   }
+  shrink_loaded_hashes(server_);
   for (const int level : kLevels) {
     if (needs_recompression()) recompress(level);
   }

@@ -26,7 +26,7 @@ class ShardLayouts {
     const bool is_held = number < uses_.size() && uses_[number].reference;
     return is_held || acquire(number) ? layout_table[number] : nullptr;
   }
-  void release_unused();  // only Upkeep calls it (H2)
+  void release_unused();  // REQUIRES: no packed hash waits to be stored (H2)
 
   // These ignore kNoLayout. REQUIRES: somebody has a reference to the layout.
   void add_hash(LayoutNumber number, int64_t fields);

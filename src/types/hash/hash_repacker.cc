@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "keyspace/values/entry_store.h"
 #include "types/hash/hash_packer.h"
+#include "types/hash/layout_learner.h"
 
 namespace cobnut {
 namespace {
@@ -11,7 +12,29 @@ bool may_gain_from_layout(const Entry& entry) {
   return entry.encoding() == Encoding::kPackedHash && entry.hash_header().may_have_own_names;
 }
 
+void repack_hash(Keyspace& keyspace, int db, Found found, bool learns) {
+  if (!found || !may_gain_from_layout(*found.entry)) return;
+  const PackedHash hash(found->stored().data());
+  HashPacker packer(keyspace.layouts(), hash);
+  ASSERT(packer.choose_layout(learns ? as_layout_sample(key_hash(found->key())) : std::nullopt));
+  if (packer.layout() != hash.header().layout) {
+    const Bytes blob = packer.pack(hash.header().is_hashtable);
+    if (blob.size() <= found->stored().size() &&
+        keyspace.change_form(db, found, content_in_form(*found.entry, found->encoding(), blob)))
+      return;
+  }
+  keyspace.layouts().note_own_names();
+}
+
 }  // namespace
+
+void repack_all_hashes(Keyspace& keyspace, bool learns) {
+  if (!keyspace.layouts().has_own_names()) return;
+  keyspace.layouts().forget_own_names();
+  SlicedWalk walk(keyspace, SlicedWalk::Expired::kVisited);
+  while (walk.step([&](Found found) { repack_hash(keyspace, walk.db(), found, learns); })) continue;
+  keyspace.layouts().release_unused();
+}
 
 bool HashRepacker::run(int64_t deadline_us) {
   if (!walk_) {
@@ -25,7 +48,9 @@ bool HashRepacker::run(int64_t deadline_us) {
   };
   do {
     if (!keys_.empty()) {
-      repack(walk_->db(), Key(Bytes(keys_.back())));
+      // The key may have changed since the walk has found it.
+      const Found found = keyspace_.stored(walk_->db(), Key(Bytes(keys_.back())));
+      repack_hash(keyspace_, walk_->db(), found, false);
       keys_.pop_back();
     } else if (!walk_->step(choose)) {
       end_walk();
@@ -37,22 +62,6 @@ bool HashRepacker::run(int64_t deadline_us) {
 
 bool HashRepacker::is_wanted() const {
   return additions_seen_ != layout_table.additions() && keyspace_.layouts().has_own_names();
-}
-
-// The key may have changed since the walk has found it.
-void HashRepacker::repack(int db, const Key& key) {
-  const Found found = keyspace_.stored(db, key);
-  if (!found || !may_gain_from_layout(*found.entry)) return;
-  const PackedHash hash(found->stored().data());
-  HashPacker packer(keyspace_.layouts(), hash);
-  ASSERT(packer.choose_layout(std::nullopt));
-  if (packer.layout() != hash.header().layout) {
-    const Bytes blob = packer.pack(hash.header().is_hashtable);
-    if (blob.size() <= found->stored().size() &&
-        keyspace_.change_form(db, found, content_in_form(*found.entry, found->encoding(), blob)))
-      return;
-  }
-  keyspace_.layouts().note_own_names();
 }
 
 // A walk takes up to about 1 us for a key. So the rest keeps all walks together at a few percent of

@@ -21,7 +21,6 @@ class HashRepacker {
 
  private:
   bool is_wanted() const;
-  void repack(int db, const Key& key);
   void end_walk();
 
   Keyspace& keyspace_;
@@ -30,5 +29,8 @@ class HashRepacker {
   std::optional<SlicedWalk> walk_;
   std::vector<std::string> keys_;  // keys from the walk's last step that are not repacked yet
 };
+
+// Does a whole walk without a pause, for a loader. With `learns`, every hash is a sample.
+void repack_all_hashes(Keyspace& keyspace, bool learns);
 
 }  // namespace cobnut

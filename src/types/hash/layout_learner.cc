@@ -136,28 +136,36 @@ NameList merge_in_order(const std::vector<NameList>& lists) {
 }
 
 // The new layout includes `closest` if that seems to belong to the same table. So each rare column
-// of a table costs one more layout, and not one for each combination.
+// of a table costs one more layout, and not one for each combination. That ends when most of its
+// names are out of use, as happens to names with a date.
 LayoutReference add_layout(std::vector<NameList> lists, const Layout* closest, size_t known_names) {
   const size_t shared_names = lists.back().size();
   if (shared_names <= known_names) return {};
-  NameList merged;
+  NameList merged = merge_in_order(lists);
   if (closest != nullptr && 4 * known_names >= 3 * shared_names) {
     lists.emplace_back(closest->names().begin(), closest->names().end());
-    merged = merge_in_order(lists);
-    lists.pop_back();
+    NameList both = merge_in_order(lists);
+    if (both.size() <= std::min(kColumnsMax, 4 * merged.size() + 16)) merged = std::move(both);
   }
-  if (merged.empty() || merged.size() > kColumnsMax) merged = merge_in_order(lists);
   return merged.size() <= kColumnsMax ? layout_table.add(merged) : LayoutReference();
+}
+
+size_t used_sixteenths() {
+  return std::max(layout_table.size() * 16 / LayoutTable::kNumbers,
+                                     layout_table.bytes() * 16 / LayoutTable::kBytesMax);
 }
 
 }  // namespace
 
 // One key in eight is a sample. That rate halves with each sixteenth of the table that is in use.
 bool is_layout_sample(uint64_t key) {
-  const size_t sixteenths = std::max(layout_table.size() * 16 / LayoutTable::kNumbers,
-                                     layout_table.bytes() * 16 / LayoutTable::kBytesMax);
-  return key / 2 % (uint64_t{8} << sixteenths) == 0 ||
+  return key / 2 % (uint64_t{8} << used_sixteenths()) == 0 ||
          shares_all_names.load(std::memory_order_relaxed);
+}
+
+std::optional<uint64_t> as_layout_sample(uint64_t key) {
+  if (used_sixteenths() >= 8) return std::nullopt;
+  return key << 12;
 }
 
 LayoutReference learn_layout(uint64_t key, std::span<const Bytes> names, const Layout* closest) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 
 #include "keyspace/hashes/layout_table.h"
@@ -14,6 +15,8 @@ namespace cobnut {
 
 // Whether the learner wants to see the hash of this key. `key` is a Position, or a random number.
 bool is_layout_sample(uint64_t key);
+// Turns `key` into one that is a sample. Returns nullopt if half of the table of layouts is in use.
+std::optional<uint64_t> as_layout_sample(uint64_t key);
 
 // Takes the distinct names of one hash as a sample, and returns a new layout if that completes one.
 // `closest` is the known layout with most of these names, or nullptr.

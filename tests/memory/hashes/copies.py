@@ -34,6 +34,20 @@ def test_dump(fixture: HashFixture) -> None:
         table.check(server)
 
 
+def test_full_server(fixture: HashFixture) -> None:
+    """a start evicts nothing if the data fit with layouts, even if each table is too small to get one otherwise"""
+    server = fixture.server("--shards", 8)
+    rows = {key: pairs for table in range(100) for key, pairs in rows_of(f"table{table}", 40).items()}
+    write_rows(server, rows)
+    server.order("SAVE")
+    unshared = int(server.info("memory")["used_memory"])
+    server.terminate()
+    server.flags += ["--maxmemory", str(unshared - 200 * len(rows)), "--maxmemory-policy", "allkeys-lru"]
+    server.start()
+    server.order("SET", "new", "key")
+    check_rows(server, rows)
+
+
 def test_aof_size_after_start(fixture: HashFixture) -> None:
     """a start does not take the field names in the AOF for garbage that a compaction could free"""
     server = fixture.server("--appendonly", "yes")
