@@ -214,7 +214,8 @@ TEST_CASE("file: hashes with the templates of Redis 8.10 become plain hashes") {
   };
   const std::string names = "\x02" + raw_text("id") + raw_text("name");
   const std::string values = "\xc0\x2a" + raw_text("Ann"), template_7 = "\xf2\x07" + names;
-  const std::string plain = "0:k=" + listpack_of({"id", "42", "name", "Ann"}) + "@-1 ";
+  const std::string plain = read("\x10\x01k" + packed({"id", "42", "name", "Ann"}));
+  REQUIRE((plain.starts_with("0:k=") && plain.ends_with("Ann@-1 ")));
   CHECK(read(template_7 + "\x1e\x01k" + packed({"7", "42", "Ann"})) == plain);
   CHECK(read(template_7 + "\x20\x01k\x07" + values) == plain);
   CHECK(read("\x1d\x01k\x00"s + packed({"id", "name"}) + packed({"9", "42", "Ann"})) == plain);

@@ -11,8 +11,8 @@
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
-#include "server_state/server.h"
 #include "server_state/loaded_hashes.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {

@@ -152,7 +152,7 @@ LayoutReference add_layout(std::vector<NameList> lists, const Layout* closest, s
 
 size_t used_sixteenths() {
   return std::max(layout_table.size() * 16 / LayoutTable::kNumbers,
-                                     layout_table.bytes() * 16 / LayoutTable::kBytesMax);
+                  layout_table.bytes() * 16 / LayoutTable::kBytesMax);
 }
 
 }  // namespace
