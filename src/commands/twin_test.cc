@@ -29,6 +29,7 @@
 #include "keyspace/scopes.h"
 #include "keyspace/testing/test_maps.h"
 #include "tier/testing/test_disk.h"
+#include "types/hash/layout_learner.h"
 
 namespace cobnut::testing {
 namespace {
@@ -164,7 +165,10 @@ class TwinTest {
     for (TestServer* each : {&server_, &twins_[0].server, &twins_[1].server})
       each->server.use_tier(fake.tier);
   }
-  ~TwinTest() { Compressor::set_compresses_all(false); }
+  ~TwinTest() {
+    Compressor::set_compresses_all(false);
+    share_all_field_names(false);
+  }
 
   void run(uint64_t steps) {
     for (uint64_t step = 0; step < steps; step++) {
@@ -392,6 +396,8 @@ TEST_CASE("twin: records make the same values elsewhere with maps, whose weights
 TEST_CASE("twin: records make the same values elsewhere when every value is cold") {
   const tier::FakeTier fake(1024);
   TwinTest test(number_from_environment("COBNUT_SEED", 1));
+  SUBCASE("hashes have their own names") {}
+  SUBCASE("hashes have layouts") { share_all_field_names(true); }
   test.keep_values_cold(fake);
   test.define_maps(true);
   test.run(number_from_environment("COBNUT_TWIN_STEPS", 4000));

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "keyspace/hashes/packed_hash.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/maps/map_reassigner.h"
 #include "keyspace/maps/shard_maps.h"
@@ -30,9 +31,11 @@ inline MapTablePointer map_table_of(const std::vector<MapPolicy>& maps,
 
 inline bool could_go_down(const Keyspace& keyspace, const Entry& entry) {
   const Type type = entry.type();
-  return keyspace.tier() != nullptr && !entry.is_cold() &&
+  const bool has_layout = entry.is_packed_hash() && entry.hash_header().layout != kNoLayout;
+  const size_t bytes_min = has_layout ? 33 : tier::kValueBytesMin;
+  return keyspace.tier() != nullptr && !entry.is_cold() && !entry.has_expiring_fields() &&
          (type == Type::kString || type == Type::kHash || type == Type::kJson) &&
-         entry.key().size() <= tier::kKeyBytesMax && entry.plain_size() >= tier::kValueBytesMin &&
+         entry.key().size() <= tier::kKeyBytesMax && entry.plain_size() >= bytes_min &&
          entry.plain_size() <= keyspace.tier()->geometry.value_bytes_max();
 }
 

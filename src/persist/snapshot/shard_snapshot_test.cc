@@ -110,7 +110,7 @@ TEST_CASE("shard snapshot: the walk gives what there was when it began") {
 }
 
 TEST_CASE("shard snapshot: old values are counted until they are given in pieces, or dropped") {
-  constexpr size_t kValueBytes = 100 << 10;
+  constexpr size_t kValueBytes = 12 << 10;  // Three of them fill a piece.
   KeyspaceInTest t;
   const auto name = [](int i) { return "key:" + std::to_string(i); };
   for (int i = 0; i < 30; i++) t.set(1, name(i), std::string(kValueBytes, 'x'));
