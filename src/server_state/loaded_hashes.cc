@@ -29,9 +29,16 @@ void shrink_loaded_hashes(Server& server) {
   for (int walk = 0; walk < kWalksMax && exceeds_some_limit(server); walk++) {
     const uint64_t additions = layout_table.additions();
     const bool learns = walk > 0 && walk + 1 < kWalksMax;
-    for (Shard* shard : server.shards) repack_all_hashes(shard->keyspace, learns);
+    for (Shard* shard : server.shards) shard->hash_repacker.repack_all(learns);
     if (learns && layout_table.additions() == additions) return;
   }
+}
+
+// A file that is larger than the limits must not cause a walk after each of its pieces.
+void LoadedHashShrinker::before_eviction() {
+  if (attempts_left_ == 0 || !exceeds_some_limit(server_)) return;
+  shrink_loaded_hashes(server_);
+  attempts_left_ = exceeds_some_limit(server_) ? 0 : attempts_left_ - 1;
 }
 
 }  // namespace cobnut

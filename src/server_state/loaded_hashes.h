@@ -8,7 +8,20 @@ namespace cobnut {
 struct Server;
 
 // Repacks the hashes at once, if the data exceed maxmemory or the limit of a map.
-// REQUIRES: loading has ended, and all shards are held.
+// REQUIRES: all shards are held, and no client is being served.
 void shrink_loaded_hashes(Server& server);
+
+// Does the same for a loader that lets the loops evict before its file has ended.
+class LoadedHashShrinker {
+ public:
+  explicit LoadedHashShrinker(Server& server) : server_(server) {}
+  void before_eviction();
+
+ private:
+  static constexpr int kAttemptsMax = 8;
+
+  Server& server_;
+  int attempts_left_ = kAttemptsMax;
+};
 
 }  // namespace cobnut

@@ -20,6 +20,7 @@
 #include "persist/plain_bytes.h"
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/staged_dump.h"
+#include "server_state/loaded_hashes.h"
 
 namespace cobnut {
 namespace {
@@ -132,8 +133,10 @@ Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint
   const std::span<Shard* const> shards = server_.shards.all();
   lock_shards(server_, shards);
   advance_clocks(shards);
+  LoadedHashShrinker shrinker(server_);
   const auto progress = [&](size_t bytes) {
     saving.loaded_bytes.store(bytes);
+    shrinker.before_eviction();
     if (server_.compression.needs_recompression()) return;  // a loop would evict
     publish_all_memory(shards);
     unlock_shards(server_, shards);  // loops free what they replace

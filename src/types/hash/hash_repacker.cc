@@ -28,12 +28,14 @@ void repack_hash(Keyspace& keyspace, int db, Found found, bool learns) {
 
 }  // namespace
 
-void repack_all_hashes(Keyspace& keyspace, bool learns) {
-  if (!keyspace.layouts().has_own_names()) return;
-  keyspace.layouts().forget_own_names();
-  SlicedWalk walk(keyspace, SlicedWalk::Expired::kVisited);
-  while (walk.step([&](Found found) { repack_hash(keyspace, walk.db(), found, learns); })) continue;
-  keyspace.layouts().release_unused();
+void HashRepacker::repack_all(bool learns) {
+  // A walk in progress has yet to note the own names that lie ahead of it.
+  if (!walk_ && !keyspace_.layouts().has_own_names()) return;
+  keyspace_.layouts().forget_own_names();
+  SlicedWalk walk(keyspace_, SlicedWalk::Expired::kVisited);
+  while (walk.step([&](Found found) { repack_hash(keyspace_, walk.db(), found, learns); }))
+    continue;
+  keyspace_.layouts().release_unused();
 }
 
 bool HashRepacker::run(int64_t deadline_us) {

@@ -18,6 +18,8 @@ class HashRepacker {
 
   // Works until about this monotonic time. Returns true if more work is left for later.
   bool run(int64_t deadline_us);
+  // Does a whole walk without a pause, for a loader. With `learns`, every hash is a sample.
+  void repack_all(bool learns);
 
  private:
   bool is_wanted() const;
@@ -29,8 +31,5 @@ class HashRepacker {
   std::optional<SlicedWalk> walk_;
   std::vector<std::string> keys_;  // keys from the walk's last step that are not repacked yet
 };
-
-// Does a whole walk without a pause, for a loader. With `learns`, every hash is a sample.
-void repack_all_hashes(Keyspace& keyspace, bool learns);
 
 }  // namespace cobnut

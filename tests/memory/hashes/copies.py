@@ -36,8 +36,8 @@ def test_dump(fixture: HashFixture) -> None:
 
 def test_full_server(fixture: HashFixture) -> None:
     """a start evicts nothing if the data fit with layouts, even if each table is too small to get one otherwise"""
-    server = fixture.server("--shards", 8)
-    rows = {key: pairs for table in range(100) for key, pairs in rows_of(f"table{table}", 40).items()}
+    server = fixture.server("--shards", 8, "--rdbcompression", "no")  # The loops get turns during a long file.
+    rows = {key: pairs for table in range(200) for key, pairs in rows_of(f"table{table}", 60).items()}
     write_rows(server, rows)
     server.order("SAVE")
     unshared = int(server.info("memory")["used_memory"])
