@@ -8,6 +8,7 @@ from .model import COLOURS, FIELDS_MAX, TAG, WIDTHS, Model
 
 CLIENTS, ROUNDS, KEYS_OF_ROUND, COMMANDS_OF_KEY = 4, 8, 20, 4
 FLAGS = ["--hash-max-listpack-entries", FIELDS_MAX]
+MANY_THREADS = ["--threads", 32, "--shards", 64]  # The default of 2,048 is too slow under the thread sanitizer.
 FEW_ROWS, MANY_ROWS = 2, 16  # new ones of each client in a round
 
 
@@ -61,13 +62,13 @@ def run_tables(fixture: HashFixture, server: Server, rows: int, *replicas: Serve
 @sanitized
 def test_model_learned(fixture: HashFixture) -> str:
     """32 threads learn and free layouts meanwhile"""
-    return run_tables(fixture, fixture.server(*FLAGS, "--threads", 32), MANY_ROWS)
+    return run_tables(fixture, fixture.server(*FLAGS, *MANY_THREADS), MANY_ROWS)
 
 
 @sanitized
 def test_model_forced(fixture: HashFixture) -> str:
     """every hash gets a layout, and a replica that learns by itself stays equal"""
-    server = fixture.server(*FLAGS, "--threads", 32)
+    server = fixture.server(*FLAGS, *MANY_THREADS)
     layouts.force(server)
     return run_tables(fixture, server, FEW_ROWS, fixture.server(*FLAGS, "--replicaof", HOST, server.port))
 
