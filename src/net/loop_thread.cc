@@ -166,7 +166,9 @@ int64_t LoopThread::dormant_ms_max() {
     return kLoopTickMs;
   const bool has_timeouts = first_ != nullptr && server_.options.current().timeout > 0;
   const bool checks = has_timeouts || has_slow_readers_ || traffic() != released_traffic_;
-  return checks ? idle_checked_ms_ + kIdleCheckMs - now_ms() : kLoopDormantMsMax;
+  if (!checks) return kLoopDormantMsMax;
+  // The check may have become due between two slices of a tick.
+  return std::max<int64_t>(idle_checked_ms_ + kIdleCheckMs - now_ms(), 1);
 }
 
 // A timer that is due fires in this turn by itself.
