@@ -48,7 +48,9 @@ void wait_for_replies(int poll, double until_us) {
 size_t reply_bytes(std::string_view in) {
   const size_t line = in.find("\r\n");
   if (line == std::string_view::npos) return 0;
-  if (in[0] == '-') errx(1, "the server replied %s", std::string(in.substr(0, line)).c_str());
+  // A full server may refuse writes. The caller finds them in INFO errorstats.
+  if (in[0] == '-' && !in.starts_with("-OOM"))
+    errx(1, "the server replied %s", std::string(in.substr(0, line)).c_str());
   const bool is_bulk = in[0] == '$' && in[1] != '-';
   const size_t bytes = line + 2 + (is_bulk ? strtoul(&in[1], nullptr, 10) + 2 : 0);
   return bytes <= in.size() ? bytes : 0;

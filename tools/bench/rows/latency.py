@@ -83,6 +83,8 @@ def measure(run: Run, case: Case, kind: Kind) -> list[float]:
         keys, value_bytes = case.requested or case.stored
         numbers = (server.port, RATE, run.at_most(RUN_MS_MIN), run.at_most(keys), value_bytes, case.set_percent)
         printed = load.run(server, [run.client("fixed_rate"), *map(str, numbers), *(case.work or Work())])
+        if refused := server.info("errorstats").get("errorstat_OOM"):
+            say(f"{kind.name} has refused writes, which count as answered: {refused}")
     work_us, *latencies_us = map(int, printed.split())
     latencies_us.sort()
     return [work_us / 1e6, *(latencies_us[int(len(latencies_us) * each / 100)] / 1000 for each in PERCENTILES)]
