@@ -108,11 +108,14 @@ void StoreWriter::update_maps() {
   std::ranges::move(std::exchange(added_, {}), std::back_inserter(maps_));
   lock.unlock();
   if (maps_.empty()) return;  // A stop awaits only the maps, so the server may be coming apart.
-  const std::vector<StorePointer> stores = server_.stores.all();
+  // This thread must own no store once its last map has left. It could become the last owner of
+  // its own writer, and would then join itself.
+  std::vector<const Store*> stores;
+  std::ranges::transform(server_.stores.all(), std::back_inserter(stores), &StorePointer::get);
   const MapTablePointer table = server_.maps.table();
   const std::array<MapWriter*, kMapNumbers> before = std::exchange(in_force_, {});
   std::erase_if(maps_, [&](const std::shared_ptr<MapWriter>& map) {
-    const bool is_listed = std::ranges::count(stores, &map->store, &StorePointer::get) > 0;
+    const bool is_listed = std::ranges::count(stores, &map->store) > 0;
     if (map->context.stops.load() || (!is_listed && map->number != kNoMap))
       return remove_map(*map), true;
     if (const MapNumber number = is_listed ? table->find(map->store.name) : kNoMap;
