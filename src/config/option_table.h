@@ -109,6 +109,7 @@ std::span<const Option> effective_rows();
 std::span<const Option> type_rows();
 std::span<const Option> tier_rows();
 std::span<const Option> persistence_rows();
+std::span<const Option> archive_rows();
 std::span<const Option> backup_rows();
 std::span<const Option> user_rows();
 std::span<const Option> replication_rows();

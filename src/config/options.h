@@ -170,6 +170,14 @@ struct Options {
   LogCorrupt log_corrupt = LogCorrupt::kStop;
   uint64_t min_free_disk = 256 << 20;  // bytes; 0: not looked at
 
+  // the archive
+  std::string archive_url;                                    // empty: there is none
+  std::string archive_keep = "7d", archive_interval = "10s";  // durations.h
+  std::string archive_endpoint, archive_region;               // empty: from the environment
+  std::string archive_addressing = "auto";
+  std::string archive_credentials_file, archive_ca_file;
+  bool archive_instance_role = false;
+
   // replication
   std::string replicaof;  // "10.0.0.1 6379"; empty: a master
   std::string masterauth, masteruser;

@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "metrics/archive_stats.h"
 #include "metrics/failover_stats.h"
 #include "metrics/map_stats.h"
 #include "metrics/search_index_stats.h"
@@ -67,6 +68,7 @@ struct ServerStats {
   uint64_t shards_repacking = 0;
   uint64_t hash_layouts = 0, hash_layout_bytes = 0;
   TierStats tier;
+  ArchiveStats archive;
   uint64_t query_bytes = 0, query_bytes_peak = 0, query_bytes_limit = 0, cursor_bytes = 0;
   uint64_t queries_waiting = 0, query_waits = 0;
   uint64_t client_buffer_bytes = 0;  // input and output buffers of all clients

@@ -53,6 +53,7 @@
 
 namespace cobnut {
 
+class Archive;
 class TierCollector;
 
 // How other threads wake the clients of one loop. The loop's executor implements it. Each function
@@ -173,6 +174,7 @@ struct Server {
                     [this](const ClientInfo& client) { return users.newest_of(client); }};
   SaveState saving;
   AppendOnlyLogState aof;
+  Archive* archive = nullptr;  // fixed before the loops start; nullptr without archive-url
   ReplicationState replication;
   // The alignment keeps this member off the cache line of the busy replication counters.
   alignas(64) FeatureUse features{kFeatures, replication.is_replica};

@@ -22,6 +22,7 @@ set(COLD
     "search/(info|schema/c)"
     "main/")
 set(WARM
+    "archive/"
     "clients/client_line"
     "cluster/"
     "command_api/(introspection|syntax)"

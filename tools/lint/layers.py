@@ -24,7 +24,7 @@ LAYERS = [
     ["persist"],
     ["replication"],
     ["cluster", "store"],
-    ["script", "search_service"],
+    ["script", "search_service", "archive"],
     ["commands"],
     ["net", "http", "sentinel"],
     ["main"],

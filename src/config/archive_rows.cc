@@ -1,0 +1,77 @@
+// The rows of the options about the archive of the AOF.
+#include <array>
+
+#include "config/durations.h"
+#include "config/option_table.h"
+
+namespace cobnut {
+namespace {
+
+constexpr std::array<Bytes, 3> kAddressings = {"auto", "path", "virtual"};
+
+template <int64_t kLeastMs, int64_t kMostMs>
+std::string check_duration(std::string& text) {
+  if (parse_duration_ms(text, kMostMs).value_or(0) >= kLeastMs) return {};
+  return "argument must be a duration from " + duration_text(kLeastMs) + " to " +
+         duration_text(kMostMs);
+}
+
+const Option kArchiveTable[] = {
+    {.table = "persistence",
+     .name = "archive-url",
+     .field = &Options::archive_url,
+     .ours = true,
+     .doc = "Where a master archives its AOF: s3://bucket/prefix, or a directory; empty: nowhere."},
+    {.table = "persistence",
+     .name = "archive-keep",
+     .field = &Options::archive_keep,
+     .runtime = true,
+     .ours = true,
+     .check = check_duration<1000, 36'500 * kDayMs>,
+     .doc = "How far back the archive can restore, such as 12h or 30d."},
+    {.table = "persistence",
+     .name = "archive-interval",
+     .field = &Options::archive_interval,
+     .runtime = true,
+     .ours = true,
+     .check = check_duration<100, kDayMs>,
+     .doc = "How long a change may wait before it is sent to the archive."},
+    {.table = "persistence",
+     .name = "archive-endpoint",
+     .field = &Options::archive_endpoint,
+     .ours = true,
+     .doc = "The URL of the S3 service; empty: AWS_ENDPOINT_URL, or else Amazon's."},
+    {.table = "persistence",
+     .name = "archive-region",
+     .field = &Options::archive_region,
+     .ours = true,
+     .doc = "The bucket's region; empty: AWS_REGION, or else us-east-1."},
+    {.table = "persistence",
+     .name = "archive-addressing",
+     .field = &Options::archive_addressing,
+     .names = kAddressings,
+     .ours = true,
+     .doc = "Where requests name the bucket. path: in the path; virtual: in the host name; auto: "
+            "virtual only for Amazon's endpoint."},
+    {.table = "persistence",
+     .name = "archive-credentials-file",
+     .field = &Options::archive_credentials_file,
+     .ours = true,
+     .doc = "A file in the format of ~/.aws/credentials; empty: use AWS's environment variables."},
+    {.table = "persistence",
+     .name = "archive-instance-role",
+     .field = &Options::archive_instance_role,
+     .ours = true,
+     .doc = "Get the archive's credentials from the metadata service of EC2."},
+    {.table = "persistence",
+     .name = "archive-ca-file",
+     .field = &Options::archive_ca_file,
+     .ours = true,
+     .doc = "The certificate authorities that the archive trusts, in place of the system's."},
+};
+
+}  // namespace
+
+std::span<const Option> archive_rows() { return kArchiveTable; }
+
+}  // namespace cobnut
