@@ -17,6 +17,7 @@ TEST_CASE("metric reference: it lists each metric of a scrape once") {
   stats.maps.emplace_back().store.emplace().follow.emplace();
   stats.commands_run.emplace_back();
   stats.tier.state = TierState::kFull;
+  stats.archive.state = ArchiveState::kOk;
   const std::string reference = metric_tables_markdown();
   std::istringstream scrape(prometheus_text(stats, {.cluster_info = "cluster_size:3\r\n"}));
   for (std::string line; std::getline(scrape, line);) {

@@ -37,5 +37,6 @@ Value value_of(const T& value) {
 std::span<const Metric> replication_rows();  // the section "Replication" of INFO
 std::span<const Metric> tier_metrics();      // the section "Tier"
 std::span<const Metric> failover_metrics();  // the section "Failover"
+std::span<const Metric> archive_metrics();   // the end of the section "Persistence"
 
 }  // namespace cobnut::metric_rows

@@ -27,6 +27,7 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
   ServerStats stats{.replica = ServerStats::Replica{.syncs = true}, .replicas_wanted = 1};
   stats.cluster_enabled = true;
   stats.failover = FailoverStats{};
+  stats.archive.state = ArchiveState::kOk;
   stats.stop_left_ms = 0;  // and one while the server stops
   const std::string all = info_text(stats, info_sections({}));
   for (const Metric& metric : metric_table()) {
@@ -39,6 +40,13 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
     CHECK(info_text(stats, info_sections(sections)).find(line) != std::string::npos);
   }
   CHECK(info_text(ServerStats{}, info_sections({})).find("master_host") == std::string::npos);
+}
+
+TEST_CASE("an error of the archive takes one line of INFO") {
+  const ServerStats stats{.archive = {.state = ArchiveState::kFailing, .error = "a\r\nrole:b"}};
+  const std::string text = info_text(stats, info_section::kPersistence);
+  CHECK(text.find("\r\narchive_error:a\\r\\nrole:b\r\n") != std::string::npos);
+  CHECK(info_text({}, info_section::kPersistence).ends_with("\r\narchive_state:off\r\n"));
 }
 
 TEST_CASE("sizes for people") {

@@ -304,6 +304,13 @@ void add_tier_state(Exposition& out, const TierStats& tier) {
     out.sample(name == tier.state_name(), labels_of({{"state", name}}));
 }
 
+void add_archive_state(Exposition& out, ArchiveState state) {
+  if (state == ArchiveState::kOff) return;
+  out.begin("redis_archive_state", "gauge", "1 for the `state` that the archive is in");
+  for (size_t i = 1; i < kArchiveStateNames.size(); i++)
+    out.sample(i == static_cast<size_t>(state), labels_of({{"state", kArchiveStateNames[i]}}));
+}
+
 // Scripts choose their own codes, so a code may be any bytes.
 void add_errors(Exposition& out, const ServerStats& stats) {
   std::map<std::string, uint64_t> counts;
@@ -401,6 +408,7 @@ void add_all_metrics(Exposition& out, const ServerStats& stats, const ScrapeStat
   add_maps(out, stats);
   add_curves(out, more.curves);
   add_tier_state(out, stats.tier);
+  add_archive_state(out, stats.archive.state);
   add_errors(out, stats);
   add_slow_events(out, more);
   add_commands(out, stats);
@@ -430,6 +438,7 @@ std::vector<PrometheusFamily> prometheus_families() {
   ServerStats stats;  // Only a replica with a tier in a failover group begins all metrics.
   stats.replica = ServerStats::Replica{};
   stats.tier.state = TierState::kOk;
+  stats.archive.state = ArchiveState::kOk;
   stats.failover = FailoverStats{};
   std::vector<PrometheusFamily> families;
   Exposition out(&families);
