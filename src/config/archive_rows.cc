@@ -1,6 +1,7 @@
 // The rows of the options about the archive of the AOF.
 #include <array>
 
+#include "config/archive_checks.h"
 #include "config/durations.h"
 #include "config/option_table.h"
 
@@ -21,6 +22,7 @@ const Option kArchiveTable[] = {
      .name = "archive-url",
      .field = &Options::archive_url,
      .ours = true,
+     .check = check_archive_url,
      .doc = "Where a master archives its AOF: s3://bucket/prefix, or a directory; empty: nowhere."},
     {.table = "persistence",
      .name = "archive-keep",
@@ -40,11 +42,13 @@ const Option kArchiveTable[] = {
      .name = "archive-endpoint",
      .field = &Options::archive_endpoint,
      .ours = true,
+     .check = check_archive_endpoint,
      .doc = "The URL of the S3 service; empty: AWS_ENDPOINT_URL, or else Amazon's."},
     {.table = "persistence",
      .name = "archive-region",
      .field = &Options::archive_region,
      .ours = true,
+     .check = check_archive_region,
      .doc = "The bucket's region; empty: AWS_REGION, or else us-east-1."},
     {.table = "persistence",
      .name = "archive-addressing",
@@ -57,6 +61,7 @@ const Option kArchiveTable[] = {
      .name = "archive-credentials-file",
      .field = &Options::archive_credentials_file,
      .ours = true,
+     .check = check_absolute_path,
      .doc = "A file in the format of ~/.aws/credentials; empty: use AWS's environment variables."},
     {.table = "persistence",
      .name = "archive-instance-role",
@@ -67,6 +72,7 @@ const Option kArchiveTable[] = {
      .name = "archive-ca-file",
      .field = &Options::archive_ca_file,
      .ours = true,
+     .check = check_absolute_path,
      .doc = "The certificate authorities that the archive trusts, in place of the system's."},
 };
 

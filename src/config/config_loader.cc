@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "config/archive_checks.h"
 #include "config/failover_options.h"
 #include "config/map_fields.h"
 #include "config/option_checks.h"
@@ -194,6 +195,7 @@ void ConfigLoader::finish() {
   if (!options.cluster_seeds.empty() && !options.cluster_enabled)
     refuse("cluster-seeds", kSeedsNeedCluster);
   if (const auto problem = tier_problem(options)) refuse(problem->option, problem->why);
+  check_archive_options(*this);
   refuse_unfit_maps();
   note_without_effect();
   for (std::string& warning : map_warnings(options)) notes.push_back(std::move(warning));

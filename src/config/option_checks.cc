@@ -11,6 +11,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/version.h"
+#include "config/archive_checks.h"
 #include "config/option_table.h"
 
 namespace cobnut {
@@ -43,6 +44,11 @@ Bytes backups_without_cluster(const Options& options) {
   if (options.has_bus()) return {};
   if (options.backup_count > 0) return "backup-count";
   return options.async_backup_count > 0 ? "async-backup-count" : "";
+}
+
+bool must_hide_value(const Option& option, Bytes text) {
+  const bool is_url = option.check == check_archive_url || option.check == check_archive_endpoint;
+  return option.secret || (is_url && url_may_hold_credentials(text));
 }
 
 std::string check_bind(std::string& text) {

@@ -11,6 +11,8 @@
 
 namespace cobnut {
 
+struct Option;
+
 // What is wrong with appendonly where a file has the name of the AOF's directory.
 constexpr Bytes kLogNameTaken =
     "a file is called `log`, but the data log needs a folder of this name in dir. Move the file "
@@ -25,6 +27,9 @@ constexpr int kBusPortOffset = 10'000;  // from `port` to the cluster bus, witho
 
 // The option that asks for backups although the server has no bus; empty: none.
 Bytes backups_without_cluster(const Options& options);
+
+// Whether messages and logs must leave out this value of the option.
+bool must_hide_value(const Option& option, Bytes text);
 
 std::string check_bind(std::string& text);
 std::string check_unixsocket(std::string& text);

@@ -11,6 +11,7 @@
 #include "config/config_file.h"
 #include "config/lookalikes.h"
 #include "config/map_lines.h"
+#include "config/option_checks.h"
 #include "config/user_lines.h"
 
 namespace cobnut {
@@ -85,7 +86,7 @@ std::string wrong_values(const Option& option, std::span<const std::string> valu
 void set_from_args(const Option& option, const std::vector<std::string>& values, Setting written,
                    ConfigLoader& loader) {
   const std::string text = join(values, " ");
-  if (!text.empty()) written.text += option.secret ? " (hidden)" : " " + text;
+  if (!text.empty()) written.text += must_hide_value(option, text) ? " (hidden)" : " " + text;
   const std::string wrong = wrong_values(option, values);
   if (wrong.empty())
     loader.set(option, text, std::move(written));

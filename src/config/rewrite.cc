@@ -14,6 +14,7 @@
 #include "base/files.h"
 #include "base/mutex.h"
 #include "base/text.h"
+#include "config/archive_checks.h"
 #include "config/config_file.h"
 #include "config/map_lines.h"
 #include "config/redis_conf.h"
@@ -210,6 +211,8 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
 
 Status rewrite_config_file(const ConfigSource& source, const Options& options,
                            const WantedUsers* users) {
+  if (archive_lacks_aof(options))
+    return Error{"the server would not start with it, because archive-url needs appendonly yes"};
   static Mutex mutex;  // one rewrites at a time
   MutexLock guard(mutex);
   const std::string& path = source.path;

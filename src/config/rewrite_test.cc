@@ -53,12 +53,26 @@ Options all_changed() {
                                                                  : option.names.back();
     else if (option.is_number())
       text = std::to_string(parse_uint(option_text(options, option)).value_or(0) + 1);
-    for (const std::string& value :
-         {text, std::string("77"), std::string("7 8 9"), std::string("normal 1mb 2 3"),
-          std::string("::1 127.0.0.1"), std::string("nosave force"), std::string("50 60"),
-          std::string("7 8"), std::string("KEA"), std::string("127.0.0.1"), std::string("::1"),
-          std::string("2mb"), std::string("64"), std::string("node:7000"), std::string("TLSv1.3"),
-          std::string("0.2"), std::string("7.2.4"), std::string("a:1 b:1 c:1")}) {
+    for (const std::string& value : {text,
+                                     std::string("77"),
+                                     std::string("7 8 9"),
+                                     std::string("normal 1mb 2 3"),
+                                     std::string("::1 127.0.0.1"),
+                                     std::string("nosave force"),
+                                     std::string("50 60"),
+                                     std::string("7 8"),
+                                     std::string("KEA"),
+                                     std::string("127.0.0.1"),
+                                     std::string("::1"),
+                                     std::string("2mb"),
+                                     std::string("64"),
+                                     std::string("node:7000"),
+                                     std::string("TLSv1.3"),
+                                     std::string("0.2"),
+                                     std::string("7.2.4"),
+                                     std::string("a:1 b:1 c:1"),
+                                     std::string("s3://b"),
+                                     std::string("http://h")}) {
       if (set_option_text(changed, option, value) || option_is_default(changed, option)) continue;
       options = changed;
       break;

@@ -12,6 +12,7 @@
 #include "config/lookalikes.h"
 #include "config/map_fields.h"
 #include "config/map_lines.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/toml_lines.h"
 #include "config/toml_parser.h"
@@ -169,8 +170,10 @@ struct Reader {
     }
     const toml::node& node = *entry.node;
     const std::optional<std::string> text = redis_text(*option, node);
-    Setting written{Setting::Syntax::kToml, place(entry.at.line),
-                    name + " = " + (option->secret ? "(hidden)" : shown(node))};
+    Setting written{
+        Setting::Syntax::kToml, place(entry.at.line),
+        name + " = " +
+            (must_hide_value(*option, text.value_or(shown(node))) ? "(hidden)" : shown(node))};
     if (text) return loader.set(*option, *text, std::move(written));
     const bool bad_item = option->is_list() && node.is_array();
     loader.problems.push_back(written.message("must be " + toml_allowed(*option) +

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "config/config_loader.h"
 #include "config/map_lines.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 
 namespace cobnut {
@@ -98,7 +99,7 @@ std::optional<TomlAdvice> advice_for_toml_line(Bytes line, bool twice) {
   if ((assigned && has_quotes) || (!assigned && option == nullptr)) return std::nullopt;
   rest = without_comment(rest);
   const std::string value = plain_value(rest);
-  const bool hidden = option == nullptr || option->secret;
+  const bool hidden = option == nullptr || must_hide_value(*option, rest);
   const std::string toml = has_quotes ? std::string(rest) : as_toml(option, value);
   const std::string given = name + (assigned ? " =" : "") +
                             (value.empty() ? ""

@@ -22,7 +22,8 @@ constexpr Bytes kOptionsOfGroup[] = {"cluster-node-timeout", "sentinel-master-na
 constexpr Bytes kOptionsOfData[] = {
     // what is kept
     "appendonly", "appendfsync", "save", "backup-count", "async-backup-count",
-    "fail-on-indeterminate", "min-replicas-to-write", "min-replicas-max-lag",
+    "fail-on-indeterminate", "min-replicas-to-write", "min-replicas-max-lag", "archive-url",
+    "archive-keep", "archive-interval",
     // what fits
     "maxmemory", "maxmemory-policy", "maxmemory-clients", "tier-size", "databases", "maxclients",
     "proto-max-bulk-len", "client-query-buffer-limit", "client-output-buffer-limit",

@@ -176,7 +176,7 @@ bool config_arg_secret(Args args, size_t arg_index) {
   if (arg_index < 3) return false;
   const bool is_value = arg_index % 2 == 1;
   const Option* option = find_option(args[is_value ? arg_index - 1 : arg_index]);
-  return option == nullptr || (is_value && option->secret);
+  return option == nullptr || (is_value && must_hide_value(*option, args[arg_index]));
 }
 
 void cmd_config_resetstat(Context& cx, Args) {
