@@ -117,6 +117,19 @@ std::string advice_of_curve(const CurveStats& curve, size_t point) {
   return change + " from " + percent(kMeasuredPoint) + " to about " + percent(point) + ".";
 }
 
+// A transfer takes some time too. The manual's alert allows as much.
+constexpr uint64_t kArchiveSlackSeconds = 60;
+
+MaybeCause risk_in_archive(const Symptoms& now) {
+  const ArchiveStats& archive = now.stats.archive;
+  if (archive.state == ArchiveState::kFailing) {
+    return Cause{"The archive is failing.", "The error is: " + printable(archive.error) + "."};
+  }
+  if (archive.age_s <= archive.interval_s + kArchiveSlackSeconds) return std::nullopt;
+  return Cause{"The archive is behind.",
+               "Unless a large base is being sent, check the bucket and the network to it."};
+}
+
 }  // namespace
 
 std::string count_in_words(uint64_t count, const char* one, const char* many) {
@@ -270,13 +283,22 @@ MaybeCause cause_in_pause(const Symptoms& now) {
 }
 
 MaybeCause gravest_risk(const Symptoms& now) {
-  for (const auto find : {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
-                          cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory,
-                          risk_in_maps, risk_in_indexes, risk_in_group, risk_in_durability,
-                          risk_in_limits, cause_in_nodes, risk_in_differences, risk_in_maxmemory}) {
+  for (const auto find :
+       {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
+        cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory, risk_in_archive,
+        risk_in_maps, risk_in_indexes, risk_in_group, risk_in_durability, risk_in_limits,
+        cause_in_nodes, risk_in_differences, risk_in_maxmemory}) {
     if (MaybeCause cause = find(now)) return cause;
   }
   return std::nullopt;
+}
+
+std::string archive_age_in_words(const ArchiveStats& archive) {
+  if (archive.state == ArchiveState::kStarting) return "The archive is getting a new base.";
+  if (archive.age_s == 0)
+    return archive.state == ArchiveState::kOk ? "The archive has every change." : "";
+  return "The newest restorable point is " + count_in_words(archive.age_s, "second", "seconds") +
+         " old.";
 }
 
 bool may_want_memory(const SampleHistory& history) {

@@ -28,6 +28,9 @@ MaybeCause cause_in_pause(const Symptoms& now);
 // The gravest of these causes and of some further risks.
 MaybeCause gravest_risk(const Symptoms& now);
 
+// A sentence about the newest restorable point. It is empty unless this server archives.
+std::string archive_age_in_words(const ArchiveStats& archive);
+
 // Whether keys were evicted and missed in the last minute. Only then do the curves matter.
 bool may_want_memory(const SampleHistory& history);
 // What a higher limit would bring, according to the curves. Empty: too little.

@@ -162,6 +162,16 @@ std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
       "A slow command such as KEYS or SAVE is running, or the machine is short of CPU or memory."};
 }
 
+Diagnosis gravest_diagnosis(const Symptoms& symptoms) {
+  if (const auto found = diagnose_process(symptoms)) return *found;
+  for (const auto level : {Diagnosis::Level::kBad, Diagnosis::Level::kWarning}) {
+    if (const auto found = diagnose_clients(symptoms, level)) return *found;
+  }
+  if (const MaybeCause risk = gravest_risk(symptoms))
+    return {Diagnosis::Level::kWarning, risk->finding, risk->advice};
+  return {.advice = memory_advice(symptoms)};
+}
+
 }  // namespace
 
 std::optional<uint64_t> free_disk_bytes(const Options& options) {
@@ -170,14 +180,12 @@ std::optional<uint64_t> free_disk_bytes(const Options& options) {
   return uint64_t{disk.f_bavail} * disk.f_frsize;
 }
 
+// The age of the archive shows beside any finding, so that no other trouble hides it.
 Diagnosis diagnose(const Symptoms& symptoms) {
-  if (const auto found = diagnose_process(symptoms)) return *found;
-  for (const auto level : {Diagnosis::Level::kBad, Diagnosis::Level::kWarning}) {
-    if (const auto found = diagnose_clients(symptoms, level)) return *found;
-  }
-  if (const MaybeCause risk = gravest_risk(symptoms))
-    return {Diagnosis::Level::kWarning, risk->finding, risk->advice};
-  return {.advice = memory_advice(symptoms)};
+  Diagnosis diagnosis = gravest_diagnosis(symptoms);
+  const std::string age = archive_age_in_words(symptoms.stats.archive);
+  if (!age.empty()) diagnosis.advice += (diagnosis.advice.empty() ? "" : " ") + age;
+  return diagnosis;
 }
 
 Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,

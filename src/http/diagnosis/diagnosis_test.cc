@@ -66,6 +66,21 @@ TEST_CASE("diagnosis: the states of a failover group") {
   CHECK(diagnosed().advice == "It waits for b:1.");
 }
 
+TEST_CASE("diagnosis: the states of the archive") {
+  ServerStats stats{.archive = {.state = ArchiveState::kStandby, .interval_s = 10}};
+  const auto diagnosed = [&] { return diagnose({stats, SampleHistory()}); };
+  CHECK(diagnosed().advice.empty());
+  stats.archive.state = ArchiveState::kOk;
+  CHECK(diagnosed().advice == "The archive has every change.");
+  stats.archive.age_s = 70;
+  CHECK(diagnosed().finding == "Healthy.");
+  stats.archive.age_s = 71;
+  CHECK(diagnosed().finding == "The archive is behind.");
+  stats.archive = {.state = ArchiveState::kFailing, .error = "denied", .age_s = 1};
+  CHECK(diagnosed().finding == "The archive is failing.");
+  CHECK(diagnosed().advice == "The error is: denied. The newest restorable point is 1 second old.");
+}
+
 TEST_CASE("diagnosis: the states of the tier") {
   ServerStats stats;
   const auto finding_in = [&](TierState state) {
