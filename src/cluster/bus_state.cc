@@ -151,10 +151,10 @@ void BusState::Parts::take(const input::Start& start) {
                      .copy = start.copy};
   ownership_.start(bus, start.is_snapshot);
   const SlotRecord& record = bus.ownership.record;
+  const SlotSet foreign = record.gone | slots_in(bus.ownership.unknown_sources);
   for (const uint16_t slot : start.slots_with_keys) {
     Node* owner = bus.slots.owner(slot);
-    if (record.held[slot] || record.given[slot] || (record.gone[slot] && owner == nullptr))
-      continue;
+    if (record.held[slot] || record.given[slot] || (foreign[slot] && owner == nullptr)) continue;
     if (!myself.is_master() || owner == &myself || bus.slots.open_slots().contains(slot)) continue;
     if (owner == nullptr) {
       bus.slots.assign(slot, &myself);

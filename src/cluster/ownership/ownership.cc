@@ -67,12 +67,32 @@ void drop_disputed_entries(BusContext& bus) {
   bus.ownership.changed();
 }
 
+// `cobnut --restore` writes such a table. A node that has migrated slots itself has an epoch.
+bool has_restored_table(const BusContext& bus) {
+  return bus.members.others().empty() && bus.current_epoch == 0 && !bus.is_failover_group();
+}
+
+// An archive samples the slots of a shard, while the record is exactly as old as the keys. A given
+// slot still has all its keys here. If its target holds it already, that wins by rule 1.
+void correct_restored_table(BusContext& bus) {
+  const SlotRecord& record = bus.ownership.record;
+  for_each_slot(record.gone | slots_in(record.importing),
+                [&](uint16_t slot) { bus.slots.assign(slot, nullptr); });
+  for_each_slot(record.held | record.given | (slots_in(record.migrating) & ~record.gone),
+                [&](uint16_t slot) { bus.slots.assign(slot, &bus.myself()); });
+}
+
 }  // namespace
 
 // The next start cannot know of the snapshot, so its record is corrected before this node leads.
 void Ownership::start(BusContext& bus, bool is_snapshot) {
   if (!bus.myself().is_master()) return;
   read_record(bus, is_snapshot ? Origin::kSnapshot : Origin::kStart);
+  if (has_restored_table(bus)) {
+    if (is_snapshot) correct_restored_table(bus);
+    bus.ownership.unknown_targets = bus.ownership.record.migrating;
+    bus.ownership.unknown_sources = bus.ownership.record.importing;
+  }
   if (is_snapshot) drop_disputed_entries(bus);
 }
 
