@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 2439b95f9bb19576
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: e7e79a58fec1b1eb
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -33,6 +33,17 @@ persistence:
   size: 8Gi
   storageClass: ""  # empty: the default class
 
+# The masters send their AOF to a bucket. Further options, such as archive-endpoint, go into config.persistence.
+archive: {}
+  # url: ""  # s3://bucket/prefix, which no other release writes to; empty: no archive
+  # secret: ""  # its key `credentials` is like ~/.aws/credentials; empty: the identity of serviceAccount.name
+
+# A new release with restore.url only fills its volumes. An upgrade with an empty restore.url then starts the servers.
+restore:
+  url: ""  # an archive, which is read with archive.secret and the options in config.persistence
+  until: ""  # such as 2027-01-05T14:02:10Z; empty: the newest point
+  # history: ""  # only if the restore asks for it. A cluster has a table, by the numbers of its shards
+
 # A local volume for cold values, which ends with its pod. Maps use it with `tier: true`.
 tier:
   # size: ""  # at least 3Gi, of which the server takes 90 %; empty: no tier

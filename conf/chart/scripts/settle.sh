@@ -10,6 +10,42 @@ unassigned_ranges() {  # pod, which knows no other node; each range as its first
     END { if (next_slot < 16384) print next_slot, 16383 }'
 }
 
+count_slots() {  # the slots that have an owner in the lines of CLUSTER NODES on standard input
+  awk '{ for (i = 9; i <= NF; i++) if ($i ~ /^[0-9]/) {
+    ends = split($i, range, "-")
+    for (slot = range[1] + 0; slot <= range[ends] + 0; slot++) if (!seen[slot]++) count++
+  } } END { print count + 0 }'
+}
+
+knows() {  # pod, other pod
+  nodes_known_to "$1" | grep -q "^$2 "
+}
+
+# After a restore, each of the first pods has the slots of one shard. A node with slots never joins by its seeds.
+join_restored_shards() {
+  tables=
+  strangers=
+  for pod in $(seq 0 $((MASTERS - 1))); do
+    until ask "$pod" info persistence | grep -qx loading:0 && table=$(ask "$pod" cluster nodes | grep connected); do
+      pause "$NAME-$pod has loaded its keys"
+    done
+    # A pod that knows an owner for each slot belongs to a whole cluster, which must meet no other.
+    case $(echo "$table" | count_slots) in 0 | 16384) return 0 ;; esac
+    tables=$(printf '%s\n' "$tables" "$table")
+    knows 0 "$pod" || strangers="$strangers $pod"
+  done
+  if [ -n "$strangers" ] && [ "$(echo "$tables" | count_slots)" -lt 16384 ]; then
+    echo "The restored shards lack slots. Restore again, with one of cluster.masters for each shard of the archive." >&2
+    exit 1
+  fi
+  for pod in $strangers; do
+    until knows 0 "$pod"; do
+      ask 0 cluster meet "$(ask "$pod" config get cluster-announce-ip | tail -n 1)" 6379 16379 >/dev/null
+      pause "$NAME-0 has met the restored shard of $NAME-$pod"
+    done
+  done
+}
+
 # Every pod must say that it belongs to no cluster. A silent pod may belong to one, and a second one must not begin.
 # A pod on the volume of a single server has claimed the slots of its keys. The cluster begins with these keys.
 give_first_slots() {
@@ -72,6 +108,7 @@ for pod in $all_pods; do
     pause "$NAME-$pod answers, and has the new options. If its log says that it cannot use old data, delete the claim data-$NAME-$pod"
   done
 done
+join_restored_shards
 give_first_slots
 
 # Kubernetes removes the pods with the highest numbers, whatever their roles. That may leave too many masters, or too few.

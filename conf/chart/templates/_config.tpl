@@ -14,6 +14,12 @@ process:
   dir: /var/lib/cobnut
 persistence:
   appendonly: {{ .Values.persistence.enabled }}
+{{- with (.Values.archive).url }}
+  archive-url: {{ include "cobnut.literal" . }}
+{{- end }}
+{{- if (.Values.archive).secret }}
+  archive-credentials-file: /run/secrets/archive/credentials
+{{- end }}
 {{- with (.Values.tier).size }}
 memory:
   tier-dir: /var/cache/cobnut

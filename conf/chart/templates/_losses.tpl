@@ -1,6 +1,6 @@
 {{/*
-Without --reuse-values an upgrade gets the defaults. It may take TLS, users, standbys, stores or the tier away only if its
-values name them. values.yaml leaves these values out, so that a value that is there comes from the user.
+Without --reuse-values an upgrade gets the defaults. It may take TLS, users, standbys, stores, the archive or the tier away
+only if its values name them. values.yaml leaves these values out, so that a value that is there comes from the user.
 */}}
 {{- define "cobnut.refuseLosses" -}}
 {{- $values := .root.Values -}}
@@ -9,6 +9,7 @@ values name them. values.yaml leaves these values out, so that a value that is t
 {{- $inUse := list -}}
 {{- range .pod.volumes -}}
 {{- if eq .name "stores" }}{{ $inUse = append $inUse "stores.secret=" }}{{ end -}}
+{{- if and (eq .name "archive-secret") ($values.archive).url }}{{ $inUse = append $inUse "archive.secret=" }}{{ end -}}
 {{- range eq .name "secrets" | ternary (.projected).sources list -}}
 {{- range (.secret).items -}}
 {{- if eq .path "users.acl" }}{{ $inUse = append $inUse "users.secret=" }}{{ end -}}
@@ -23,6 +24,7 @@ values name them. values.yaml leaves these values out, so that a value that is t
 {{- $inUse = append $inUse "standby.replicas=0" -}}
 {{- end -}}
 {{- if contains "\ntier-dir = " $toml }}{{ $inUse = append $inUse "tier.size=" }}{{ end -}}
+{{- if contains "\narchive-url = " $toml }}{{ $inUse = append $inUse "archive.url=" }}{{ end -}}
 {{- $lost := list -}}
 {{- range $inUse -}}
 {{- $path := regexSplit "[.=]" . -1 -}}

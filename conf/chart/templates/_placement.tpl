@@ -2,9 +2,13 @@
 {{- (.Values.zones).label | default "topology.kubernetes.io/zone" -}}
 {{- end -}}
 
-{{/* Spreads the nodes of a cluster, the members of a failover group, or the standbys, over machines and zones. */}}
+{{/*
+Spreads the nodes of a cluster, the members of a failover group, or the standbys, over machines and zones. If the root
+has a `component`, it spreads the pods of that instead.
+*/}}
 {{- define "cobnut.placement" -}}
-{{- $servers := dict "matchLabels" (include "cobnut.serverLabels" . | fromYaml) | toJson -}}
+{{- $labels := set (include "cobnut.labels" . | fromYaml) "app.kubernetes.io/component" (.component | default "server") -}}
+{{- $servers := dict "matchLabels" $labels | toJson -}}
 {{- $mode := include "cobnut.busMode" . -}}
 {{- if not $mode -}}
 {{- $both := dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "server" "standby") -}}

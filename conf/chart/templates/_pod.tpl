@@ -55,6 +55,16 @@ tolerations: {{ include "cobnut.literal" . }}
 {{- .Values.persistence.storageClass | default $shared -}}
 {{- end -}}
 
+{{/* The spec of a server's claim. */}}
+{{- define "cobnut.dataClaim" -}}
+accessModes: [ReadWriteOnce]
+{{- with include "cobnut.storageClass" . }}
+storageClassName: {{ include "cobnut.literal" . }}
+{{- end }}
+resources:
+  requests: {storage: {{ .Values.persistence.size }}}
+{{- end -}}
+
 {{- define "cobnut.containerSettings" -}}
 image: {{ include "cobnut.literal" (include "cobnut.image" .) }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -107,6 +117,9 @@ securityContext:
 {{- if (.Values.stores).secret }}
 - {name: stores, mountPath: /run/secrets/stores, readOnly: true}
 {{- end }}
+{{- if (.Values.archive).secret }}
+- {name: archive-secret, mountPath: /run/secrets/archive, readOnly: true}
+{{- end }}
 {{- include "cobnut.items" .Values.extraVolumeMounts }}
 {{- end -}}
 
@@ -117,6 +130,10 @@ securityContext:
 {{ include "cobnut.secretsVolume" .root }}
 {{- with (.root.Values.stores).secret }}
 - name: stores
+  secret: {secretName: {{ quote . }}, defaultMode: 288}  # 0440
+{{- end }}
+{{- with (.root.Values.archive).secret }}
+- name: archive-secret
   secret: {secretName: {{ quote . }}, defaultMode: 288}  # 0440
 {{- end }}
 {{- with (.root.Values.tier).size }}

@@ -7,6 +7,7 @@ nothing has changed yet. `lookup` finds nothing in `helm template`.
 {{- fail (printf "enabled=false works only for a subchart whose dependency has `condition: %s.enabled`" .Chart.Name) -}}
 {{- end -}}
 {{- $name := include "cobnut.name" . -}}
+{{- include ((.Values.restore).url | empty | ternary "cobnut.refuseUnfinishedRestore" "cobnut.refuseRestoreOverData") . -}}
 {{- with include "cobnut.runningPod" . | fromJson -}}
 {{- include "cobnut.refuseOtherMode" (dict "pod" . "values" $.Values) -}}
 {{- range $set := (($.Values.standby).replicas | empty | ternary (list $name) (list $name (print $name "-standby"))) -}}
@@ -32,6 +33,27 @@ claims, and create none of them before the first.
 {{- if and $first $second -}}
 {{- if le $first.creationTimestamp $second.creationTimestamp -}}
 {{- fail (printf "the claims %s-0, %s-1 and so on have the data of a cluster or of a failover group. To go on with it, set cluster.enabled=true or failover.enabled=true. To start one empty server, delete these claims" $claim $claim) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* An old volume of any pod would compete with the restored ones. */}}
+{{- define "cobnut.refuseRestoreOverData" -}}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items -}}
+{{- if regexMatch (printf "^data-%s-[0-9]+$" (include "cobnut.name" $)) .metadata.name -}}
+{{- fail (printf "restore.url needs a new release, but the claim %s exists. To use its data, add --set restore.url= instead. To restore, choose another release name" .metadata.name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The upgrade would delete the Jobs, and a server might start empty. */}}
+{{- define "cobnut.refuseUnfinishedRestore" -}}
+{{- $name := include "cobnut.name" . -}}
+{{- if eq (toString ((lookup "apps/v1" "StatefulSet" .Release.Namespace $name).spec).replicas) "0" -}}
+{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items -}}
+{{- if and (regexMatch (printf "^%s-restore-[0-9]+$" $name) .metadata.name) (not (.status).succeeded) -}}
+{{- fail (printf "the restore has not succeeded yet: see kubectl logs job/%s. Nothing was changed" .metadata.name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

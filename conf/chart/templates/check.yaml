@@ -7,6 +7,7 @@
 {{- range $missing.secrets -}}
 {{- $_ := set (get $values .) (eq . "password" | ternary "enabled" "secret") false -}}
 {{- end -}}
+{{- if has "archive" $missing.secrets }}{{ $_ := unset $values "archive" }}{{ end -}}
 {{- with set (omit . "Values") "Values" $values -}}
 apiVersion: v1
 kind: ConfigMap

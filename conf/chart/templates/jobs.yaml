@@ -1,4 +1,4 @@
-{{- if .Values.cluster.enabled -}}
+{{- if and .Values.cluster.enabled (not (.Values.restore).url) -}}
 {{- range $job, $hooks := dict "shrink" "pre-upgrade,pre-rollback" "settle" "post-install,post-upgrade,post-rollback" }}
 {{- with $ }}
 ---

@@ -6,6 +6,7 @@
 {{- if not .Values.serviceMonitor.enabled -}}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9121" "prometheus.io/path" "/metrics") -}}
 {{- end -}}
+{{- $archiveSeconds := (.Values.archive).url | empty | ternary 0 10 -}}
 {{- $others := include "cobnut.otherContainers" . | fromJson -}}
 {{- range $component := (.Values.standby).replicas | empty | ternary (list "server") (list "server" "standby") }}
 {{- $isStandby := eq $component "standby" }}
@@ -24,7 +25,11 @@ metadata:
     cobnut/chart: {{ quote .Chart.Name }}
   {{- end }}
 spec:
+  {{- if (.Values.restore).url }}
+  replicas: 0  # until the Jobs have restored the volumes
+  {{- else }}
   replicas: {{ $isStandby | ternary (int (.Values.standby).replicas) (include "cobnut.podCount" .) }}
+  {{- end }}
   serviceName: {{ $set }}-pods
   # No pod waits for another: a replica is not ready without its master, which may have a higher number.
   podManagementPolicy: Parallel
@@ -47,7 +52,7 @@ spec:
         {{- include "cobnut.entries" (mergeOverwrite $annotations .Values.podAnnotations) | nindent 8 }}
     spec:
       {{- include "cobnut.podSettings" . | nindent 6 }}
-      terminationGracePeriodSeconds: {{ add 120 $waitSeconds }}  # a stop waits for stores and for the disk
+      terminationGracePeriodSeconds: {{ add 120 $waitSeconds $archiveSeconds }}  # a stop waits for stores and for the disk
       {{- if or $cluster $group $isStandby }}
       {{- include "cobnut.placement" . | nindent 6 }}
       {{- end }}
@@ -165,12 +170,7 @@ spec:
       metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with include "cobnut.storageClass" . }}
-        storageClassName: {{ include "cobnut.literal" . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ .Values.persistence.size }}}
+        {{- include "cobnut.dataClaim" . | nindent 8 }}
   {{- end }}
 {{- end }}
 {{- end }}

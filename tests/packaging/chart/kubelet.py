@@ -116,12 +116,12 @@ class RealKubernetes(Kubernetes):
     def begin_pod(self, item: Manifest) -> bool:
         """False: the pod waits for a ConfigMap or a Secret."""
         self.read_files()
-        if not all(map(self.around.has_files_of, item["spec"]["volumes"])):
+        if not all(map(self.around.has_files_of, item["spec"].get("volumes", []))):
             return False
         template = self.on_free_ports(json.dumps({"metadata": {"labels": item["metadata"]["labels"]},
                                                   "spec": item["spec"]}))[0]
         claims = {volume["name"]: self.folder_of_claim(volume["persistentVolumeClaim"]["claimName"])
-                  for volume in item["spec"]["volumes"] if "persistentVolumeClaim" in volume}
+                  for volume in item["spec"].get("volumes", []) if "persistentVolumeClaim" in volume}
         name = item["metadata"]["name"]
         self.before_start(name)
         self.set_pods(self.all_pods | {name: self.start_pod(name, template, claims)})

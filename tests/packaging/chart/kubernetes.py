@@ -95,11 +95,14 @@ class Kubernetes(Fixture):
                 self.create_missing_pods()
 
     def release(self, text: str) -> None:
-        """As `helm upgrade --install --wait`."""
+        """As `helm upgrade --install --wait --wait-for-jobs`."""
         manifests = self.on_free_ports(text)
         action = "upgrade" if self.manifests else "install"
         self.run_hooks(manifests, f"pre-{action}")
         self.apply(manifests)
+        for job in of_kind(manifests, "Job"):
+            if "helm.sh/hook" not in job["metadata"].get("annotations", {}):
+                assert self.job_succeeds(job), f"the Job {job['metadata']['name']} has failed"
         self.await_ready()
         self.run_hooks(manifests, f"post-{action}")
         self.await_ready()
@@ -116,7 +119,9 @@ class Kubernetes(Fixture):
         """It gets one attempt."""
         template = job["spec"]["template"]
         once = template | {"spec": template["spec"] | {"restartPolicy": "Never"}}
-        pod = self.start_pod(job["metadata"]["name"], once, {})
+        claims = {volume["name"]: self.around.folder / volume["persistentVolumeClaim"]["claimName"]
+                  for volume in template["spec"].get("volumes", []) if "persistentVolumeClaim" in volume}
+        pod = self.start_pod(job["metadata"]["name"], once, claims)
         until(f"the Job {pod.name} has ended", lambda: not pod.is_alive())
         return pod.process is not None and pod.process.returncode == 0
 

@@ -90,7 +90,7 @@ class Pod(threading.Thread):
         self.around = around
         self.log = around.folder / f"{name}.log"
         self.mounts = {mount["mountPath"]: claims.get(mount["name"], around.folder / address / mount["name"])
-                       for mount in self.container["volumeMounts"]}
+                       for mount in self.container.get("volumeMounts", [])}
         self.process: subprocess.Popen[bytes] | None = None
         self.ready_since: float | None = None
         self.starts = 0
@@ -102,7 +102,8 @@ class Pod(threading.Thread):
         self.lay_out_volumes()
 
     def localized(self, text: str) -> str:
-        text = re.sub("|".join(map(re.escape, self.mounts)), lambda found: str(self.mounts[found[0]]), text)
+        if self.mounts:
+            text = re.sub("|".join(map(re.escape, self.mounts)), lambda found: str(self.mounts[found[0]]), text)
         return text.replace(EVERY_ADDRESS, f'["{self.address}"]')
 
     def files_of(self, volume: Manifest) -> dict[str, bytes]:
@@ -121,7 +122,7 @@ class Pod(threading.Thread):
     def lay_out_volumes(self) -> None:
         for folder in self.mounts.values():
             folder.mkdir(parents=True, exist_ok=True)
-        for volume in self.spec["volumes"]:
+        for volume in self.spec.get("volumes", []):
             for name, content in self.files_of(volume).items():
                 (self.around.folder / self.address / volume["name"] / name).write_bytes(content)
 

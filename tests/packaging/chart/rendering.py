@@ -23,9 +23,10 @@ EVERYTHING: Values = {
     "podSecurityContext": {"runAsUser": 1000680000}, "securityContext": {"privileged": False},
     "jobResources": {"limits": {"cpu": "1"}}, "initContainers": [{"name": "before"}], "sidecars": [{"name": "beside"}],
     "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
-    "tier": {"size": "100Gi", "storageClass": "local"}}
+    "tier": {"size": "100Gi", "storageClass": "local"}, "archive": {"url": "s3://b/new", "secret": "bucket"}}
 FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
                        {"cluster": {"enabled": True}, "stores": None}, EVERYTHING,
+                       {**EVERYTHING, "restore": {"url": "s3://b/old", "history": {"1": "2027"}}},
                        {**EVERYTHING, "cluster": {"enabled": False}, "failover": {"enabled": True, "members": 5}}]
 # Values, and what the error must say.
 REFUSED: list[tuple[Values, str]] = [
@@ -39,6 +40,9 @@ REFUSED: list[tuple[Values, str]] = [
     ({"failover": {"enabled": True}, "cluster": {"enabled": True}}, "one of the two modes"),
     ({"failover": {"enabled": True}, "standby": {"replicas": 1}}, "failover.members gives it replicas"),
     ({"config": {"failover": {"failover-vote-only": True}}}, "each must hold the keys"),
+    ({"archive": {"url": "s3://b"}, "persistence": {"enabled": False}}, "holds the AOF"),
+    ({"archive": {"url": "s3://id:key@b"}}, "without credentials"),
+    ({"cluster": {"enabled": True}, "restore": {"url": "s3://b", "until": "10m ago"}}, "the same moment"),
     ({"enabled": False}, "condition: cobnut.enabled"),
     ({"zones": {"label": "a']"}}, "label"),
     ({"config": {"security": {"requirepass": "x"}}}, "no password belongs in a ConfigMap"),
