@@ -15,17 +15,19 @@ from tests.harness.needs import require
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import answers, changes, failures, lone_node, move_limits, move_pace, move_shards, moves, scaling, trial
+from . import (answers, changes, failures, lone_node, move_limits, move_pace, move_shards, moves, restores, scaling,
+               trial)
 
 SCENARIOS = named([
     trial.try_cluster, lone_node.lone_node, answers.replies, answers.messages, changes.grow, answers.descriptions,
     changes.replace, changes.broken_move, failures.restart, failures.pause, failures.failover, failures.libraries,
     moves.move_slots, moves.move_valkey, moves.move_granted, moves.move_restarts, moves.move_failovers,
     move_limits.full_target, move_limits.moved_functions, move_pace.slow_link, move_pace.slow_target,
-    move_shards.move_shards, scaling.balance, scaling.groups, trial.try_cluster_with_password])
+    move_shards.move_shards, scaling.balance, scaling.groups, trial.try_cluster_with_password,
+    restores.restore_open_slot, restores.restore_amid_move, restores.restore_with_backups])
 ONLY_COBNUT = ("try_cluster", "lone_node", "move_slots", "move_granted", "move_restarts", "move_failovers",
                "full_target", "moved_functions", "slow_link", "slow_target", "move_shards", "balance", "groups",
-               "try_cluster_with_password")
+               "try_cluster_with_password", "restore_open_slot", "restore_amid_move", "restore_with_backups")
 
 
 def case_of(name: str, mix: list[str]) -> Case:
