@@ -31,7 +31,8 @@ def ask_for_each_key(kube: Kubernetes, reply: object, command: str, *rest: str) 
 
 def write_and_archive(kube: Kubernetes, value: str) -> None:
     def has_all(info: dict[str, str]) -> bool:
-        return info.get("role") == "slave" or (info.get("archive_state"), info.get("archive_age_seconds")) == ("ok", "0")
+        wanted = {"archive_state": "ok", "archive_age_seconds": "0"}
+        return info.get("role") == "slave" or wanted.items() <= info.items()
 
     ask_for_each_key(kube, b"OK", "SET", value)
     until("the archive has every change", lambda: all(has_all(clusters.info(kube, number)) for number in kube.pods))
