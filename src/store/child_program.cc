@@ -58,25 +58,20 @@ Error system_error(const std::string& what, int error) {
   return Error{what + ": " + strerror(error)};
 }
 
-Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int told,
+Result<pid_t> spawn_with_arguments(std::vector<std::string> argv, int input, int told,
                                    int listener) {
   signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, waitpid never learns how a child has ended
   Result<std::string> server = own_program_path();
   if (!server) return Error{"cannot start cobnut-store: " + server.error()};
   const std::string path = std::filesystem::path(*server).replace_filename("cobnut-store");
-  std::vector<std::string> argv = {path, kind, "--settings-from-stdin", "--report"};
-  if (listener >= 0) argv = {path, kind, "--many-maps", "--listen-fd", to_text(kListenFd)};
+  argv.insert(argv.begin(), path);
   std::vector<char*> arguments;
   arguments.reserve(argv.size() + 1);
   for (std::string& arg : argv) arguments.push_back(arg.data());
   arguments.push_back(nullptr);
-  int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
-  // These are at most 11 texts of 4 KiB, so the pipe has room.
-  int error = write(ends[1], settings.data(), settings.size()) < 0 ? errno : 0;
 
   ChildDescriptors descriptors;
-  if (error == 0) error = descriptors.pass(ends[0], STDIN_FILENO);
+  int error = descriptors.pass(input, STDIN_FILENO);
   if (error == 0) error = descriptors.pass(told, STDERR_FILENO);
   if (error == 0 && listener >= 0) error = descriptors.pass(listener, kListenFd);
   descriptors.close_from((listener >= 0 ? kListenFd : STDERR_FILENO) + 1);
@@ -91,10 +86,24 @@ Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int 
     error = posix_spawn(&pid, path.c_str(), descriptors.actions(), &attributes, arguments.data(),
                         environ);
   posix_spawnattr_destroy(&attributes);
+  if (error != 0) return system_error("cannot start " + path, error);
+  return pid;
+}
+
+Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int told,
+                                   int listener) {
+  std::vector<std::string> argv = {kind, "--settings-from-stdin", "--report"};
+  if (listener >= 0) argv = {kind, "--many-maps", "--listen-fd", to_text(kListenFd)};
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
+  // These are at most 11 texts of 4 KiB, so the pipe has room.
+  Result<pid_t> pid = write(ends[1], settings.data(), settings.size()) < 0
+                          ? system_error("cannot pass the settings to cobnut-store")
+                          : spawn_with_arguments(std::move(argv), ends[0], told, listener);
   close(ends[0]);
-  if (error == 0) return ChildProcess{pid, ends[1]};
+  if (pid) return ChildProcess{*pid, ends[1]};
   close(ends[1]);
-  return system_error("cannot start " + path, error);
+  return Error{pid.error()};
 }
 
 std::string end_of(int status) {

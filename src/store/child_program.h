@@ -29,7 +29,10 @@ struct ChildProcess {
 };
 
 // It has a process group of its own, so that Ctrl-C does not end it before the outbox is drained.
-// `told` becomes its stderr. Without a listener, which is -1, it checks `settings` and ends.
+// `input` becomes its stdin, and `told` its stderr. `listener` may be -1.
+Result<pid_t> spawn_with_arguments(std::vector<std::string> argv, int input, int told,
+                                   int listener);
+// The same for the store of a map. Without a listener, it checks `settings` and ends.
 Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int told, int listener);
 
 // Calls `take` for each line until the pipe ends, and closes it. A long line comes in parts.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/version.h"
+#include "store_drivers/bucket/session.h"
 #include "store_drivers/check/check.h"
 #include "store_drivers/serving.h"
 
@@ -15,6 +16,7 @@ namespace cobnut::store_drivers {
 namespace {
 
 constexpr char kUsage[] = R"(usage: cobnut-store postgres|mysql|sqlite|http MODE SETTING...
+       cobnut-store bucket    (cobnut starts this for the transfers of its archive)
 
 Modes:
   --listen PATH          serve RESP on this unix socket
@@ -118,6 +120,7 @@ int run_program(std::span<const Bytes> arguments) {
     printf("cobnut-store %s\n", kCobnutVersion);
     return 0;
   }
+  if (arguments[0] == "bucket") return fail(bucket::serve_archive(STDIN_FILENO).message);
   Result<Invocation> invocation = parse_flags(arguments.subspan(1));
   if (!invocation) return fail(invocation.error());
   if (invocation->has_many_maps) return run_for_many_maps(arguments[0], *invocation);

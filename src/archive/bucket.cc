@@ -1,0 +1,169 @@
+// The client of `cobnut-store bucket`. It waits only on a socket, so cancel() and the limit on
+// silence work whatever the child waits for.
+#include "archive/bucket.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+#include <utility>
+#include <vector>
+
+#include "base/bucket_protocol.h"
+#include "base/mutex.h"
+#include "base/numbers.h"
+#include "config/options.h"
+#include "store/child_program.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr int kChildSilenceSecondsMax = 60;  // a child that makes progress says so each second
+constexpr int kChildExitMsMax = 1'000;       // a device can delay even SIGKILL
+constexpr int kSocketBufferBytes = 1 << 20;  // saves context switches; the kernel may grant less
+constexpr char kTransferCancelled[] = "the transfer was cancelled";
+
+class ChildBucket final : public Bucket {
+ public:
+  explicit ChildBucket(const Options& options)
+      : settings_{{"url", options.archive_url},
+                  {"endpoint", options.archive_endpoint},
+                  {"region", options.archive_region},
+                  {"addressing", options.archive_addressing},
+                  {"credentials-file", options.archive_credentials_file},
+                  {"instance-role", options.archive_instance_role ? "yes" : "no"},
+                  {"ca-file", options.archive_ca_file}} {}
+  ~ChildBucket() override { end_child(); }
+
+  Status put(const std::string& name, Bytes content) override {
+    return status_of("write", name, call(BucketMessage::kPut, name, content));
+  }
+  Result<std::optional<std::string>> get(const std::string& name) override {
+    BucketMessage reply = call(BucketMessage::kGet, name);
+    if (reply.kind == BucketMessage::kMissing) return std::optional<std::string>();
+    if (const Status got = status_of("read", name, reply); !got) return Error{got.error()};
+    return std::optional(std::move(reply.content));
+  }
+  Status list(const std::string& folder, const Visit& visit) override {
+    BucketMessage reply = call(BucketMessage::kList, folder);
+    for (; reply.kind == BucketMessage::kListed; reply = next_reply())
+      visit(reply.name, parse_uint(reply.content).value_or(0));
+    return status_of("list", folder, reply);
+  }
+  Status remove(const std::string& name) override {
+    return status_of("delete", name, call(BucketMessage::kRemove, name));
+  }
+
+  void cancel() override {
+    const MutexLock lock(mutex_);
+    is_cancelled_ = true;
+    if (socket_ >= 0) shutdown(socket_, SHUT_RDWR);
+  }
+
+ private:
+  static BucketMessage failure(std::string cause) {
+    return {.kind = BucketMessage::kFailed, .content = std::move(cause)};
+  }
+  static Status status_of(const std::string& verb, const std::string& name,
+                          const BucketMessage& reply) {
+    if (reply.kind == BucketMessage::kDone) return Ok{};
+    return Error{"cannot " + verb + " " + name + ": " + reply.content};
+  }
+
+  BucketMessage call(BucketMessage::Kind kind, Bytes name, Bytes content = {}) {
+    if (is_cancelled()) return failure(kTransferCancelled);
+    if (!has_idle_child()) {
+      if (const Status started = start_child(); !started) return failure(started.error());
+      for (const auto& [setting, value] : settings_) {
+        if (const int error = send_bucket_message(socket_, BucketMessage::kSetting, setting, value))
+          return give_up(error);
+      }
+    }
+    if (const int error = send_bucket_message(socket_, kind, name, content)) return give_up(error);
+    return next_reply();
+  }
+
+  BucketMessage next_reply() {
+    BucketMessage reply;
+    do {
+      if (const int error = receive_bucket_message(socket_, reply)) return give_up(error);
+    } while (reply.kind == BucketMessage::kWorking);
+    return reply;
+  }
+
+  BucketMessage give_up(int error) {
+    if (is_cancelled()) return failure(kTransferCancelled);
+    const std::optional<int> status = end_child();
+    if (error == EAGAIN)
+      return failure("cobnut-store has not answered for " + to_text(kChildSilenceSecondsMax) +
+                     " s");
+    if (error == EPIPE && status) return failure(store::end_of(*status));
+    return failure(store::system_error("cannot talk to cobnut-store", error).message);
+  }
+
+  // An idle child sends nothing, so any event means that it has ended.
+  bool has_idle_child() const {
+    pollfd watched{.fd = socket_, .events = POLLIN};
+    return socket_ >= 0 && poll(&watched, 1, 0) == 0;
+  }
+
+  Status start_child() {
+    end_child();
+    if (child_ != 0) return Error{"the previous cobnut-store still hangs in the kernel"};
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+      return store::system_error("cannot make a socket for cobnut-store");
+    const timeval silence{.tv_sec = kChildSilenceSecondsMax};
+    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence);
+    setsockopt(ends[0], SOL_SOCKET, SO_SNDTIMEO, &silence, sizeof silence);
+    setsockopt(ends[0], SOL_SOCKET, SO_SNDBUF, &kSocketBufferBytes, sizeof kSocketBufferBytes);
+    Result<pid_t> child = store::spawn_with_arguments({"bucket"}, ends[1], STDERR_FILENO, -1);
+    close(ends[1]);
+    set_socket(ends[0]);
+    if (!child) return Error{child.error()};
+    child_ = *child;
+    return Ok{};
+  }
+
+  // Returns the status of waitpid(). A child that does not end stays in `child_`.
+  std::optional<int> end_child() {
+    set_socket(-1);
+    if (child_ == 0) return std::nullopt;
+    kill(child_, SIGKILL);
+    int status = 0;
+    for (int waited_ms = 0; waitpid(child_, &status, WNOHANG) == 0; waited_ms++) {
+      if (waited_ms == kChildExitMsMax) return std::nullopt;
+      poll(nullptr, 0, 1);
+    }
+    child_ = 0;
+    return status;
+  }
+
+  void set_socket(int socket) {
+    const MutexLock lock(mutex_);
+    if (socket_ >= 0) close(socket_);
+    socket_ = socket;
+    if (socket_ >= 0 && is_cancelled_) shutdown(socket_, SHUT_RDWR);
+  }
+  bool is_cancelled() {
+    const MutexLock lock(mutex_);
+    return is_cancelled_;
+  }
+
+  const std::vector<std::pair<Bytes, std::string>> settings_;
+  pid_t child_ = 0;
+  Mutex mutex_;
+  int socket_ = -1;  // only the owner changes it, and holds the mutex for that
+  bool is_cancelled_ GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Bucket> open_bucket(const Options& options) {
+  return std::make_unique<ChildBucket>(options);
+}
+
+}  // namespace cobnut::archive
