@@ -1,5 +1,6 @@
 // The drivers whose library this build lacks. Each fails as a store with wrong settings does. So
 // clients, the log and --check all learn the cause, and the server keeps its unsaved writes.
+#include "store_drivers/bucket/backend.h"
 #include "store_drivers/check/findings.h"
 #include "store_drivers/driver.h"
 #include "store_drivers/follow/streams.h"
@@ -73,6 +74,9 @@ std::unique_ptr<Driver> make_mysql_driver(const Settings& settings) {
 #ifndef COBNUT_HAS_HTTP
 std::unique_ptr<Driver> make_http_driver(const Settings& settings) {
   return make_missing_driver(settings);
+}
+Result<std::unique_ptr<bucket::Backend>> bucket::open_s3(const BucketSettings&, const Heartbeat&) {
+  return Error{"cobnut-store was built without libcurl, so archive-url must be a directory"};
 }
 #endif
 

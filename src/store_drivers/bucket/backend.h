@@ -13,6 +13,8 @@
 
 namespace cobnut::store_drivers::bucket {
 
+constexpr Bytes kS3Scheme = "s3://";
+
 // The options archive-url, archive-endpoint and so on.
 struct BucketSettings {
   std::string url, endpoint, region, addressing, credentials_file, ca_file;
@@ -42,5 +44,7 @@ inline bool is_plain_path(Bytes path) {
 }
 
 std::unique_ptr<Backend> open_directory(std::string root);
+Result<std::unique_ptr<Backend>> open_s3(const BucketSettings& settings,
+                                         const Heartbeat& heartbeat);
 
 }  // namespace cobnut::store_drivers::bucket

@@ -4,16 +4,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
 
 #include "base/bucket_protocol.h"
 #include "base/clock.h"
-#include "base/numbers.h"
 #include "base/thread.h"
+#include "store_drivers/bucket/aws_texts.h"
 #include "store_drivers/bucket/backend.h"
 #include "store_drivers/one_line.h"
 
@@ -24,11 +22,7 @@ constexpr int64_t kHeartbeatMs = 1'000;
 
 // Names come from manifests too, and none may lead out of the archive.
 bool is_object_name(Bytes name) {
-  const auto is_allowed = [](unsigned char c) {
-    return isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == '/';
-  };
-  return name.size() <= kBucketNameBytesMax && std::ranges::all_of(name, is_allowed) &&
-         is_plain_path(name);
+  return name.size() <= kBucketNameBytesMax && is_word_with(name, ".-_/") && is_plain_path(name);
 }
 
 bool is_folder_name(Bytes name) {
@@ -77,6 +71,7 @@ class ArchiveSession {
   Result<std::unique_ptr<Backend>> open_backend() {
     constexpr Bytes kFileScheme = "file://";
     Bytes path = settings_.url;
+    if (path.starts_with(kS3Scheme)) return open_s3(settings_, [this] { beat(); });
     if (path.starts_with(kFileScheme)) path.remove_prefix(kFileScheme.size());
     if (path.empty() || path.find("://") != Bytes::npos)
       return Error{"archive-url must be s3://bucket/prefix, or a directory"};
@@ -124,11 +119,12 @@ Error serve_archive(int socket) {
   if (!watcher) return Error{"cannot start a thread: " + watcher.error()};
   watcher->detach();
   ArchiveSession session(socket);
-  for (;;) {
-    BucketMessage request;
+  for (BucketMessage request;;) {
     const int error = receive_bucket_message(socket, request);
     if (error == EPIPE) _exit(0);
     if (error != 0) return Error{std::string("cannot read a request: ") + strerror(error)};
+    // Uploads reuse the buffer, which saves page faults. Other requests need the memory.
+    if (request.kind != BucketMessage::kPut) std::string(request.content).swap(request.content);
     session.take(request);
   }
 }
