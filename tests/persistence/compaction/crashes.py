@@ -5,10 +5,10 @@ from typing import NamedTuple
 
 from tests.harness.fixtures.log import Files, LogFixture
 from tests.harness.marks import long
+from tests.harness.twins import ROUNDS_MAX, Contents, Twins, assert_holds, contents, differences, ripe_twins, start_from
 from tests.harness.zips import pairwise
 
 from .recorder import Moment, Recorder
-from .twins import ROUNDS_MAX, Contents, Twins, assert_holds, contents, differences, ripe_twins, start_from
 
 STEPS_MAX = 6  # of the client, while the compaction runs
 

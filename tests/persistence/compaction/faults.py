@@ -8,8 +8,7 @@ from tests.harness import until
 from tests.harness.fixtures.log import Files, LogFixture, LogNode, files_in
 from tests.harness.marks import smoke
 from tests.harness.preload import KEPT_FULL, KEPT_NOT_MADE, KEPT_SYNC_FAILS, KEPT_WRITE_FAILS
-
-from .twins import Contents, assert_holds, contents, ripe_twins
+from tests.harness.twins import Contents, assert_holds, contents, ripe_twins
 
 HEADER_BYTES = 128
 ROUNDS_WITHOUT_WRITES = 3  # of compaction: then no change in the stream needs a record of an older file

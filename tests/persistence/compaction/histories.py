@@ -4,12 +4,11 @@ import time
 from tests.harness import until
 from tests.harness.fixtures.log import LogFixture
 from tests.harness.fixtures.maps import HOUR_MS
+from tests.harness.loads.all_types import DATABASES, KEYS, WRITES, key_of
 from tests.harness.marks import smoke
 from tests.harness.requests import Request, fill, lines, run
 from tests.harness.runner import Counts
-
-from .load import DATABASES, KEYS, WRITES, key_of
-from .twins import ROUNDS_MAX, Twins, contents, ripe_twins
+from tests.harness.twins import ROUNDS_MAX, Twins, contents, ripe_twins
 
 EVENTS = 40  # of a history
 BALLAST_KEYS = 20_000  # with them a walk outlasts some requests

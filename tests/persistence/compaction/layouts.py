@@ -1,8 +1,7 @@
 """The extreme numbers of threads and shards."""
 from tests.harness.fixtures.log import LogFixture
 from tests.harness.marks import unsanitized
-
-from .twins import Twins
+from tests.harness.twins import Twins
 
 
 @unsanitized

@@ -7,8 +7,7 @@ from tests.harness.fixtures.maps import Maps
 from tests.harness.fixtures.stores import BEHIND, map_of
 from tests.harness.marks import long
 from tests.harness.requests import names, run
-
-from .twins import Twins, ripe_twins
+from tests.harness.twins import Twins, ripe_twins
 
 DATABASE = ("SELECT", 9)  # no load touches it
 KEYS = names("m:", 60)

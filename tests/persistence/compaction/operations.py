@@ -7,8 +7,7 @@ from tests.harness.fixtures.log import LogFixture, files_in
 from tests.harness.marks import long, smoke
 from tests.harness.preload import Disk
 from tests.harness.requests import Request, lines
-
-from .twins import Twins, assert_holds, contents, ripe_twins, start_from
+from tests.harness.twins import Twins, assert_holds, contents, ripe_twins, start_from
 
 PATIENCE_SECONDS = 0.2  # a request that takes longer waits for the compaction
 

@@ -4,12 +4,11 @@ from unittest import SkipTest
 
 from tests.harness import ROOT, until
 from tests.harness.fixtures.log import LogFixture, LogNode, files_in
+from tests.harness.loads.all_types import OF_ANY_KIND
 from tests.harness.marks import long, smoke
 from tests.harness.runner import Counts
 from tests.harness.server import READY
-
-from .load import OF_ANY_KIND
-from .twins import Twins, assert_holds, contents, start_from
+from tests.harness.twins import Twins, assert_holds, contents, start_from
 
 KEPT_LOGS = pathlib.Path(ROOT, "tests", "data", "logs")
 KEYS_OF_KEPT_LOGS = 22  # in database 0; tests/persistence/kept_logs_test.cc checks their values

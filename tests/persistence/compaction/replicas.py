@@ -4,10 +4,10 @@ from tests.harness.fixtures.log import LogFixture, LogNode
 from tests.harness.fixtures.maps import syncs_of
 from tests.harness.marks import long
 from tests.harness.requests import lines
+from tests.harness.twins import ROUNDS_MAX, Twins, assert_holds, contents, ripe_twins
 from tests.harness.values import await_sync
 
 from .operations import amid_compaction
-from .twins import ROUNDS_MAX, Twins, assert_holds, contents, ripe_twins
 
 
 def await_replica(twins: Twins, replica: LogNode) -> None:

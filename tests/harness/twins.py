@@ -6,10 +6,9 @@ from collections.abc import Callable, Iterator, Sequence
 
 from tests.harness import Client, Server, until
 from tests.harness.fixtures.log import Files, LogFixture, LogNode
+from tests.harness.loads.all_types import DATABASES, MEMBERS, Load
 from tests.harness.preload import KEPT_HANGS, Disk
 from tests.harness.requests import Request, run
-
-from .load import DATABASES, MEMBERS, Load
 
 Contents = dict[str, object]  # by database and key, as in "2 list:1:key"
 
