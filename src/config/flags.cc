@@ -39,6 +39,13 @@ constexpr ActionFlag kActions[] = {
     {"--check-log", Action::kCheckLog,
      "With a directory: check its append-only log (AOF), without changing it."},
     {"--dump-log", Action::kDumpLog, "With a file of an AOF: print its records as text."},
+    {"--list-archive", Action::kListArchive,
+     "With the URL of an archive: print the times that can be restored."},
+    {"--restore", Action::kRestore, "With the URL of an archive: restore it into --dir, and exit."},
+    {"--until", Action::kRestore,
+     "With --restore: \"2027-01-05 14:02:10\", \"10m ago\", or a listed flush."},
+    {"--history", Action::kRestore, "With --restore: the history, if several fit."},
+    {"--shard", Action::kRestore, "With --restore: the index or id of a cluster's shard."},
     {"--print-reference-config", Action::kPrintReferenceConfig,
      "Every option with its default, as a TOML file."},
     {"--print-command-table", Action::kPrintCommandTable, {}},
@@ -50,10 +57,15 @@ constexpr ActionFlag kActions[] = {
     {"--print-command-syntax", Action::kPrintCommandSyntax, {}},
 };
 
-// The flags of kTryCluster are sorted like options, since most of them have values.
+bool reads_archive(Action action) {
+  return action == Action::kListArchive || action == Action::kRestore;
+}
+
+// The flags of trials and archives are sorted like options, since most of them have values.
 std::optional<Action> action_of(Bytes arg) {
   for (const ActionFlag& row : kActions) {
-    if (row.flag == arg && row.action != Action::kTryCluster) return row.action;
+    if (row.flag == arg && row.action != Action::kTryCluster && !reads_archive(row.action))
+      return row.action;
   }
   return std::nullopt;
 }
@@ -170,8 +182,36 @@ void check_log_name(ConfigLoader& loader) {
   }
 }
 
-void check_whole(ConfigLoader& loader) {
+// Takes the flags of --list-archive and --restore. Their URL becomes the option archive-url.
+void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoader& loader) {
+  const auto take = [&](const std::string& name) {
+    std::string value;
+    const size_t taken = std::erase_if(flags, [&](const Flag& flag) {
+      if (flag.name == name) value = join(flag.values, " ");
+      return flag.name == name;
+    });
+    if (taken > 0 && (value.empty() || value.starts_with("--")))
+      loader.problems.push_back("--" + name + ": needs a value");
+    return value;
+  };
+  const std::string listed = take("list-archive"), restored = take("restore");
+  line.until = take("until");
+  line.history = take("history");
+  line.shard = take("shard");
+  if (restored.empty() && !(line.until + line.history + line.shard).empty())
+    loader.problems.emplace_back("--until, --history and --shard need --restore");
+  if (listed.empty() && restored.empty()) return;
+  if (line.action != Action::kRun || (!listed.empty() && !restored.empty()))
+    loader.problems.emplace_back("use only one of --list-archive, --restore and --check-config");
+  line.action = restored.empty() ? Action::kListArchive : Action::kRestore;
+  const std::string& url = restored.empty() ? listed : restored;
+  flags.push_back({"archive-url", {url.find("://") == Bytes::npos ? loader.path(url) : url}});
+  flags.push_back({"appendonly", {"yes"}});
+}
+
+void check_whole(ConfigLoader& loader, Action action) {
   loader.finish();
+  if (reads_archive(action)) return;
   const Options& options = loader.options;
   if (options.port == 0 && options.tls_port == 0 && options.unixsocket.empty()) {
     loader.refuse("port", "there is no unixsocket either: nobody could connect");
@@ -324,6 +364,7 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
   loader.directory = current_directory();
   loader.rename_command = std::move(rename);
   loader.problems = std::move(sorted.problems);
+  take_archive_flags(sorted.flags, line, loader);
   line.source.directory = loader.directory;
   if (!sorted.file.empty()) {
     line.source.path = loader.path(sorted.file);
@@ -333,7 +374,7 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
   for (const Flag& flag : sorted.flags)
     read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
   loader.add_redis_save();
-  check_whole(loader);
+  check_whole(loader, line.action);
   for (const std::string& note : loader.notes) line.notes.push_back(printable(note));
   if (!loader.problems.empty()) {
     const bool all = line.action == Action::kCheckConfig && !line.notes.empty();

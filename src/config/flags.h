@@ -49,6 +49,8 @@ struct CommandLine {
     kTryCluster,            // --try-cluster N, --try-failover
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE
+    kListArchive,           // --list-archive URL
+    kRestore,               // --restore URL
     kPrintReferenceConfig,  // --print-reference-config: print reference_toml()
     kPrintCommandTable,     // --print-command-table: for docs/reference/commands.md
     kPrintManPage,          // --print-man-page
@@ -59,8 +61,9 @@ struct CommandLine {
     kPrintCommandSyntax,    // --print-command-syntax: for docs/reference/own-commands.md
   };
   Action action = Action::kRun;
-  std::string path;    // the argument of --check-log or --dump-log
-  ClusterTrial trial;  // the settings for --try-cluster and --try-failover
+  std::string path;                   // the argument of --check-log or --dump-log
+  std::string until, history, shard;  // the flags of --restore
+  ClusterTrial trial;                 // the settings for --try-cluster and --try-failover
   Options options;
   std::vector<UserSetting> users;
   ConfigSource source;  // the file, and where the program was started

@@ -12,6 +12,7 @@
 #include "config/manual.h"
 #include "config/option_table.h"
 #include "config/reference.h"
+#include "main/archive_commands.h"
 #include "main/cpu_lists.h"
 #include "main/preflight.h"
 #include "main/run_server.h"
@@ -104,6 +105,10 @@ int run(std::span<const char* const> arguments) {
       return aof::check_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kDumpLog:
       return aof::dump_log(line->path, stdout) ? 0 : 1;
+    case CommandLine::Action::kListArchive:
+      return run_list_archive(*line);
+    case CommandLine::Action::kRestore:
+      return run_restore(*line);
     case CommandLine::Action::kPrintManPage:
       return print(manual_page());
     case CommandLine::Action::kPrintCompletion:

@@ -19,9 +19,11 @@
 #include "config/config_file.h"
 #include "config/option_table.h"
 #include "io/sockets.h"
+#include "main/archive_commands.h"
 #include "main/descriptors.h"
 #include "main/loop_count.h"
 #include "net/tls_reloader.h"
+#include "persist/aof/files/log_backup.h"
 #include "tier/disk.h"
 
 namespace cobnut {
@@ -165,6 +167,8 @@ Status try_tier_directory(const Options& options) {
   return queue.ok() ? Status(Ok{}) : Error{about + queue.error()};
 }
 
+Status try_unfinished_restore(const Options& options) { return aof::check_no_restore(options.dir); }
+
 bool belongs_to_other_user(const std::string& path) {
   struct stat about {};
   return stat(path.c_str(), &about) == 0 && about.st_uid != 0 && about.st_uid != geteuid();
@@ -186,9 +190,9 @@ PreflightReport run_preflight_checks(Options options) {
     return found;
   }
   log::set_level(log::Level::kWarning);  // such as that a certificate has expired
-  for (const auto step :
-       {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket, try_tls, try_nodes_file,
-        try_log_directory, try_dump_directory, try_tier_directory}) {
+  for (const auto step : {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket,
+                          try_tls, try_nodes_file, try_log_directory, try_dump_directory,
+                          try_tier_directory, try_unfinished_restore, try_archive}) {
     if (const Status tried = step(options); !tried.ok()) add(tried.error());
   }
   if (const auto warning = tier::file_system_warning(options.tier_dir))

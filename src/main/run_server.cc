@@ -16,7 +16,7 @@
 //      goes on
 //   2  the sockets stop listening, and all connections close: no command begins any more. The
 //      cluster bus ends
-//   3  the shards are free again, and the threads of saves and of the log's compactor end
+//   3  the shards are free again, and the threads of saves, the archive and the compactor end
 //   4  the loops finish all work that waits for shards, and only then does any of them end
 //   5  the log's writer ends last, since it gets what they still had to say
 #include "main/run_server.h"
@@ -29,6 +29,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "archive/archiver.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -93,6 +94,7 @@ struct Services {
         sentinel(server),
         http(server) {
     if (server.tier != nullptr) tier_collector.emplace(server);
+    if (!server.options.current().archive_url.empty()) archiver.emplace(server, keeper, feed);
   }
 
   std::optional<TierCollector> tier_collector;
@@ -100,6 +102,7 @@ struct Services {
   DumpSaver saver;
   aof::ChangeFeed feed;
   aof::AofManager keeper;
+  std::optional<archive::Archiver> archiver;
   replication::Replicator replicator;
   KeyMigrator migrator;
   std::unique_ptr<master_port::MasterPort> master_port;  // nullptr: there is none
@@ -245,19 +248,18 @@ bool prepare_process(const CommandLine& line, const Options& options, Daemon& da
 // The periodic work of the main thread, ten times a second.
 class ServerCron {
  public:
-  ServerCron(Server& server, DumpSaver& saver, aof::AofManager& keeper, TlsReloader& tls)
+  ServerCron(Server& server, Services& services)
       : server_(server),
-        saver_(saver),
-        keeper_(keeper),
-        tls_(tls),
+        services_(services),
         memory_(server),
         memory_limit_(server),
         maps_(server) {}
 
   void tick() {
-    saver_.tick();
-    keeper_.tick();
-    tls_.tick();
+    services_.saver.tick();
+    services_.keeper.tick();
+    if (services_.archiver) services_.archiver->tick();
+    services_.tls.tick();
     if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
       log::info("server", "the system clock jumped by %+.3f s: keys expire by the new time",
                 static_cast<double>(step_ms) / 1000);
@@ -283,9 +285,7 @@ class ServerCron {
   }
 
   Server& server_;
-  DumpSaver& saver_;
-  aof::AofManager& keeper_;
-  TlsReloader& tls_;
+  Services& services_;
   MemoryTrimmer memory_;
   MemoryLimitCheck memory_limit_;
   MapDigestCheck maps_;
@@ -336,6 +336,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
+  if (services.archiver) services.archiver->begin_stop();
   if (services.bus != nullptr) services.bus->stop(shutdown.has_stored_all());
   if (server.lifecycle.has_data()) server.stores.save_tenure();
   server.search->stop();
@@ -349,6 +350,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   services.replicator.stop_syncs();
   services.saver.end();  // first, since a snapshot for replicas may wait for their thread
   services.replicator.end();
+  if (services.archiver) services.archiver->end();
   services.keeper.begin_stop();
   await_queued_work(server, loops);
   for (const auto& loop : loops) loop->end();
@@ -389,6 +391,7 @@ Status start_with_data(Services& services) {
   if (started.ok() && services.bus != nullptr)
     started = services.bus->start(services.keeper.is_snapshot());
   if (started.ok()) services.keeper.unmark_snapshot();
+  if (started.ok() && services.archiver) started = services.archiver->start();
   return started;
 }
 
@@ -538,7 +541,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
     begin_serving(server, services.saver);
     if (!accepts_early) acceptor.begin_accepting();
     announce_ready(options, server, daemon);
-    ServerCron cron(server, services.saver, services.keeper, services.tls);
+    ServerCron cron(server, services);
     outcome = serve_until_stop(signals, cron, shutdown, services.master_port.get());
   }
   daemon.stopping();

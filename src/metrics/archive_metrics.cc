@@ -23,6 +23,11 @@ Value archive_error(const Stats& stats) {
   return printable(stats.archive.error);
 }
 
+Value archive_compression_seconds(const Stats& stats) {
+  if (stats.archive.state == ArchiveState::kOff) return {};
+  return static_cast<double>(stats.archive.compression_us) / 1e6;
+}
+
 constexpr Metric kArchiveMetrics[] = {
     {"Persistence", "archive_state", kInfo, archive_state,
      "off, standby (not a master), starting (no base yet), ok or failing; the other fields of the "
@@ -38,6 +43,8 @@ constexpr Metric kArchiveMetrics[] = {
      "bytes of old AOF files that stay on the disk until the archive has them"},
     {"Persistence", "archive_sent_bytes", kCounter, of_archive<&ArchiveStats::sent_bytes>,
      "bytes sent to the archive since startup"},
+    {"Persistence", "archive_compression_cpu_seconds", kCounter, archive_compression_seconds,
+     "CPU time spent on compressing for the archive"},
     {"Persistence", "archive_bases", kCounter, of_archive<&ArchiveStats::bases>,
      "bases, which hold the whole data set, archived since startup"},
     {"Persistence", "archive_errors", kCounter, of_archive<&ArchiveStats::errors>,

@@ -27,6 +27,7 @@ struct ArchiveStats {
   uint64_t interval_s = 0;  // archive-interval, rounded up
   uint64_t held_bytes = 0;  // files that only the archive still needs
   uint64_t sent_bytes = 0, bases = 0, errors = 0, gaps = 0;  // since the start
+  uint64_t compression_us = 0;                               // CPU time
 };
 
 }  // namespace cobnut

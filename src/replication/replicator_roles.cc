@@ -9,6 +9,7 @@
 #include "executor/home_loop.h"
 #include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
+#include "server_state/archive.h"
 #include "server_state/client_dismissal.h"
 
 namespace cobnut::replication {
@@ -17,6 +18,7 @@ namespace cobnut::replication {
 
 void Replicator::change_role(bool is_replica) {
   ReplicationState& state = server_.replication;
+  if (is_replica && server_.archive != nullptr) server_.archive->note_demotion();
   state.role_epoch.fetch_add(1);
   state.is_replica.store(is_replica);
   log::set_replica(is_replica);

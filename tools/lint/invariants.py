@@ -20,7 +20,8 @@ from layers import LAYERS
 
 RULES = "src/INVARIANTS.md"
 RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_drivers/follow/README.md",
-              "src/search_service/README.md", "src/tier/README.md", "src/keyspace/hashes/README.md")
+              "src/search_service/README.md", "src/tier/README.md", "src/keyspace/hashes/README.md",
+              "src/archive/README.md")
 LAYERS_PAGE = "src/LAYERS.md"
 DEVELOPER_PAGES = ("src/*.md", "tests/*.md", "tools/*.md", "conf/README.md", ".github/*.md")
 # Whose letter no rule has, a word such as L1 is a citation only where it stands in parentheses.

@@ -42,7 +42,7 @@ LIBRARIES = [
     (r"jemalloc/.*", r"src/memory/.*", "only src/memory knows jemalloc"),
     (r"sha1\.h", r"src/base/sha1\.cc", "base/sha1.h is for all"),
     (r"lzf\.h", r"src/rdb/.*", "only src/rdb compresses"),
-    (r"zstd\.h|zdict\.h", r"src/compression/dictionary\.cc", "only compression/dictionary.cc knows zstd"),
+    (r"zstd\.h|zdict\.h", r"src/compression/(dictionary|zstd_frames)\.cc", "only src/compression knows zstd"),
     (r"simdjson\.h", r"src/(types/json/pack|base/cell_equality|store_drivers/bucket/aws_texts)\.cc",
      "only three files know simdjson"),
     (r"re2/.*", r"src/types/json/path/patterns\.cc", "only types/json/path/patterns.cc knows RE2"),

@@ -74,6 +74,7 @@ void AofManager::copy_options(const Options& options) {
 Status AofManager::load_at_start(DumpSaver& saver) {
   const Options options = options_now();
   copy_options(options);
+  if (Status whole = check_no_restore(options.dir); !whole.ok()) return whole;
   if (!options.appendonly) {
     const std::string newer = warn_of_unread(options);
     if (newer == directory_of(options)) dump_at_start_ = fingerprint_of(dump_path(options));
@@ -81,6 +82,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
   }
   auto directory = LogDirectory::open(directory_of(options));
   if (!directory.ok()) return Error{directory.error()};
+  LogTail::remove_links(directory_of(options));
   post_with_all_shards(server_, [this] { keep_locations(true); }).wait();
   if (is_dump_newer(options, directory_of(options)))
     return load_dump_instead(options, saver, std::move(*directory));
@@ -334,7 +336,9 @@ void AofManager::forget_unlogged_keys(const MapTable& maps) {
 
 void AofManager::follow_maps(const MapTable& before, const MapTable& after) {
   if (leaves_out_more(before, after)) forget_unlogged_keys(after);
-  if (leaves_out_more(after, before)) refill_.store(compactor_.begin());
+  if (!leaves_out_more(after, before)) return;
+  writer_.break_tail();
+  refill_.store(compactor_.begin());
 }
 
 // The main thread does not wait for the shards, since a slow script may hold them.

@@ -44,6 +44,9 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   void begin_stop();  // after the last command, while the loops still run
   void end();         // after the loops have ended
 
+  // -- any thread
+  void cut(const std::shared_ptr<LogTail>& tail) { writer_.cut(tail); }
+
   // -- AppendOnlyLog
   uint64_t appended() const override { return feed_.appended(); }
   uint64_t waiting() const override { return writer_.waiting(); }

@@ -45,8 +45,7 @@ Status link_files(const LogDirectory& directory, std::span<const FileName> files
       return failed("link", to + name, errno);
   }
   if (const int error = write_newest(to, newest); error != 0) return failed("write", to, error);
-  if (is_marked && mkdir((to + kSnapshotMark).c_str(), kBackupDirectoryMode) != 0)
-    return failed("make", to + kSnapshotMark, errno);
+  if (Status marked = is_marked ? add_snapshot_mark(to) : Ok{}; !marked.ok()) return marked;
   return sync(to);
 }
 
@@ -76,8 +75,18 @@ bool has_snapshot_mark(const std::string& directory) {
   return access((directory + kSnapshotMark).c_str(), F_OK) == 0;
 }
 
+Status add_snapshot_mark(const std::string& directory) {
+  return make_directory(directory + kSnapshotMark);
+}
+
 void remove_snapshot_mark(const std::string& directory) {
   rmdir((directory + kSnapshotMark).c_str());
+}
+
+Status check_no_restore(const std::string& dir) {
+  const std::string path = dir + "/" + kRestoringName;
+  if (access(path.c_str(), F_OK) != 0) return Ok{};
+  return Error{"a restore into this directory has not finished: run it again, or delete " + path};
 }
 
 }  // namespace cobnut::aof

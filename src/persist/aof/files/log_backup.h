@@ -21,6 +21,11 @@ Status link_backup(const LogDirectory& directory, std::span<const FileName> file
 // With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
 // aside, which may be older than the rows. In a cluster it trusts no record of slots.
 bool has_snapshot_mark(const std::string& directory);
+Status add_snapshot_mark(const std::string& directory);
 void remove_snapshot_mark(const std::string& directory);
+
+// A restore from an archive builds the log under this name. While it exists, no server starts.
+constexpr char kRestoringName[] = "log.restoring";
+Status check_no_restore(const std::string& dir);
 
 }  // namespace cobnut::aof

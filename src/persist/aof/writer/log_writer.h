@@ -49,6 +49,7 @@
 #include "persist/aof/files/log_newest.h"
 #include "persist/aof/files/off_mark.h"
 #include "persist/aof/writer/log_stream.h"
+#include "persist/aof/writer/log_tail.h"
 #include "server_state/server.h"
 
 namespace cobnut::aof {
@@ -104,6 +105,9 @@ class LogWriter final : public Mailbox {
   // until it returns. An error of the disk means that it was not called.
   Status while_quiescent(const std::function<Status()>& f);
   void back_up(const std::string& name, AppendOnlyLog::Done done);  // as AppendOnlyLog::back_up()
+  // `tail` soon gets a cut, or why there is none. From then on it is the one tail of the log.
+  void cut(const std::shared_ptr<LogTail>& tail);
+  void break_tail();
 
   // -- for the compactor, any thread
   struct Compaction {
@@ -181,6 +185,7 @@ class LogWriter final : public Mailbox {
   bool begin_provisional_file(uint32_t serial);
   FileHeader next_header(uint8_t flags);
   void use_file(std::unique_ptr<StreamFile> file);
+  LogEnd written_end() const;
   void publish_written(uint64_t position);
   void publish_sizes();
 
@@ -198,6 +203,8 @@ class LogWriter final : public Mailbox {
   void end_log(const std::string& dump);
   int write_pending_off_mark();
   Status settle(Turn turn);
+  Status check_holds_all() const;
+  Result<LogCut> cut_now();
   Status link_all(const std::string& name);
 
   // -- log_writer_faults.cc
@@ -257,15 +264,17 @@ class LogWriter final : public Mailbox {
   Inventory files_;
   uint32_t newest_serial_ = 0;
   std::deque<Chunk> pending_;
-  bool sealed_ = false;          // the first pending chunk has the headers of its frames
-  bool has_changes_ = false;     // that chunk has more than copies and expiry
-  uint32_t skipped_before_ = 0;  // for the name of the newest file
-  uint32_t last_needed_ = 0;     // the newest file with changes, or with the end of a compaction
-  uint64_t chunk_begin_ = 0;     // the file offset of the first pending chunk
-  uint64_t written_ = 0;         // position
-  uint64_t synced_ = 0;          // position
-  uint64_t marked_ = 0;          // the file's size after its last empty frame
-  bool is_off_ = false;          // since turn_off()
+  bool sealed_ = false;            // the first pending chunk has the headers of its frames
+  bool has_changes_ = false;       // that chunk has more than copies and expiry
+  uint32_t skipped_before_ = 0;    // for the name of the newest file
+  uint32_t last_needed_ = 0;       // the newest file with changes, or with the end of a compaction
+  uint64_t chunk_begin_ = 0;       // the file offset of the first pending chunk
+  uint64_t written_ = 0;           // position
+  uint64_t changed_ = 0;           // position, as in LogEnd
+  uint64_t synced_ = 0;            // position
+  uint64_t marked_ = 0;            // the file's size after its last empty frame
+  bool is_off_ = false;            // since turn_off()
+  std::shared_ptr<LogTail> tail_;  // nullptr: there is no archive
   OffMark pending_off_mark_;
   bool disk_full_ = false;
   int64_t synced_ms_ = 0;

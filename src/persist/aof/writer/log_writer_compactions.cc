@@ -58,6 +58,7 @@ LogWriter::Ended LogWriter::has_ended(const Compaction& compaction) const {
 // ---- the log's thread
 
 void LogWriter::invalidate_compactions() {
+  if (tail_ != nullptr) tail_->note_break();
   const MutexLock guard(mutex_);
   has_file_ = false;
   incarnation_++;
@@ -154,6 +155,7 @@ void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
     std::erase_if(names, [&](FileName name) { return marked.contains(name); });
     for (const FileName name : names) {
       const std::string path = directory_->path() + "/" + file_name(name.number, name.kind);
+      if (tail_ != nullptr) tail_->before_delete(directory_->path(), name);
       drop_cached_pages(path);
       const int error = directory_->remove(name.number, name.kind);
       if (error == 0 || error == ENOENT) continue;

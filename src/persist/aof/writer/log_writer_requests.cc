@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/writer/log_writer.h"
@@ -202,14 +203,19 @@ void LogWriter::back_up(const std::string& name, AppendOnlyLog::Done done) {
   ask([this, name, done = std::move(done)] { done(link_all(name)); });
 }
 
-// Begins a new file first. The backup shares the files that it links, so they may not grow any
-// more.
-Status LogWriter::link_all(const std::string& name) {
+Status LogWriter::check_holds_all() const {
   if (!server_.aof.on.load()) return Error{"the data log was turned off"};
   if ((next_.flags & FileHeader::kBesideData) != 0 || !server_.maps.table()->refilled().empty()) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};
   }
+  return Ok{};
+}
+
+// Begins a new file first. The backup shares the files that it links, so they may not grow any
+// more.
+Status LogWriter::link_all(const std::string& name) {
+  if (Status whole = check_holds_all(); !whole.ok()) return whole;
   if (Status settled = settle(Turn::kLent); !settled.ok()) return settled;
   stream_.begin_file();
   if (!settle(Turn::kLent).ok()) {
@@ -228,6 +234,34 @@ Status LogWriter::link_all(const std::string& name) {
   wait_with(Turn::kLent,
             [&] { linked = link_backup(*directory_, names, newest, name, is_marked); });
   return linked;
+}
+
+// ---- the archive
+
+void LogWriter::cut(const std::shared_ptr<LogTail>& tail) {
+  ask([this, tail] {
+    Result<LogCut> made = cut_now();
+    if (made.ok()) tail_ = tail;
+    tail->note_cut(directory_->path(), std::move(made));
+  });
+}
+
+void LogWriter::break_tail() {
+  ask([this] {
+    if (tail_ != nullptr) tail_->note_break();
+  });
+}
+
+Result<LogCut> LogWriter::cut_now() {
+  if (is_off_ || !check_holds_all().ok() || skipped_before_ != 0)
+    return Error{"the AOF does not hold all keys yet"};
+  write_waiting(Turn::kLent);
+  if (file_ == nullptr || sealed_ || server_.aof.failed.load())
+    return Error{"the disk does not take the AOF"};
+  publish_sizes();
+  LogCut made{written_end(), {}, next_.from, next_.marks, wall_clock_ms()};
+  for (const auto& [name, file] : files_.all()) made.files[name] = file.bytes;
+  return made;
 }
 
 }  // namespace cobnut::aof

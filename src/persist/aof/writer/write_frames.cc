@@ -88,7 +88,11 @@ bool LogWriter::write_frames() {
   bool worked = false;
   while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
     written_ = pending_.front().end;
-    if (has_changes_) last_needed_ = file_->header().number;
+    if (has_changes_) {
+      last_needed_ = file_->header().number;
+      changed_ = written_;
+    }
+    if (tail_ != nullptr) tail_->note_written(written_end());
     pending_.pop_front();
     sealed_ = false;
     reader_.release(written_);
@@ -183,6 +187,11 @@ void LogWriter::use_file(std::unique_ptr<StreamFile> file) {
 }
 
 // ---- what others see
+
+// REQUIRES: no chunk is written in part.
+LogEnd LogWriter::written_end() const {
+  return {{file_->header().number, file_->size()}, written_, changed_};
+}
 
 // On a full or broken disk, the writes that have run get their replies, as in Redis. Later ones are
 // refused.

@@ -1,0 +1,175 @@
+#include "archive/archiver.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+#include <thread>
+
+#include "archive/writer/pruner.h"
+#include "base/log.h"
+#include "config/durations.h"
+#include "executor/locks/shard_guard.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr int64_t kStopMostMs = 10'000, kHurriedStopMostMs = 2000;
+constexpr int64_t kNextTermLeastMs = 1000, kNextTermMostMs = 60'000;  // after a failure
+
+std::string address_of(const Options& options) {
+  char host[HOST_NAME_MAX + 1] = "";
+  gethostname(host, HOST_NAME_MAX);
+  return host + (":" + std::to_string(options.port != 0 ? options.port : options.tls_port));
+}
+
+uint64_t seconds_up(int64_t ms) {
+  return static_cast<uint64_t>(std::max<int64_t>(ms, 1) + 999) / 1000;
+}
+
+}  // namespace
+
+Archiver::Archiver(Server& server, aof::AofManager& log, aof::ChangeFeed& feed)
+    : server_(server),
+      log_(log),
+      feed_(feed),
+      options_(server.options.current()),
+      bucket_(open_bucket(options_)),
+      complete_ms_(monotonic_clock_ms()) {
+  server.archive = this;
+}
+
+// ---- main thread
+
+Status Archiver::start() {
+  complete_ms_.store(monotonic_clock_ms());
+  Status started = thread_.start(
+      "archive", [this] { run(); }, ThreadKind::kBackground);
+  if (started.ok()) tick();
+  return started;
+}
+
+void Archiver::tick() {
+  const OptionsReadGuard reads(server_.options);
+  const Options& options = server_.options.current();
+  schedule_.interval_ms.store(*parse_duration_ms(options.archive_interval));
+  schedule_.keep_ms.store(*parse_duration_ms(options.archive_keep));
+  const std::shared_ptr<Term> current = term();
+  if (current ? current->has_archived_all() : !leads(server_))
+    complete_ms_.store(monotonic_clock_ms());
+  if (!current) return begin_term_if_due();
+  current->update();
+  current->tail().keep_reserve(options.min_free_disk);
+  if (const std::optional<Term::Point> archived = current->archived())
+    complete_ms_.store(std::max(complete_ms_.load(), archived->time.clock_ms));
+}
+
+void Archiver::begin_term_if_due() {
+  if (!leads(server_)) {
+    health_.recover(Health::kTransfer);
+    return health_.recover(Health::kHistory);
+  }
+  // A rewrite may be replacing the file at which the last history has failed.
+  const bool awaits_rewrite = next_term_ms_.load() != 0 && server_.aof.compaction_runs.load();
+  if (!obstacle().empty() || awaits_rewrite || monotonic_clock_ms() < next_term_ms_.load()) return;
+  const auto next = std::make_shared<Term>(server_, log_);
+  {
+    const MutexLock lock(mutex_);
+    term_ = next;
+  }
+  post_with_all_shards(server_, [this, next] { next->begin(feed_); });
+  thread_.wake();
+}
+
+void Archiver::begin_stop() {
+  const int64_t most_ms = server_.lifecycle.hurries() ? kHurriedStopMostMs : kStopMostMs;
+  stop_by_ms_ = monotonic_clock_ms() + most_ms;
+  if (const std::shared_ptr<Term> current = term()) current->end(Ending::kStopped);
+  thread_.wake();
+}
+
+void Archiver::end() {
+  while (term() != nullptr && monotonic_clock_ms() < stop_by_ms_)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  thread_.request_stop();
+  bucket_->cancel();
+  thread_.stop();
+}
+
+// ---- any thread
+
+std::shared_ptr<Term> Archiver::term() const {
+  const MutexLock lock(mutex_);
+  return term_;
+}
+
+std::string Archiver::obstacle() const {
+  if (!server_.aof.on.load()) return "appendonly is no";
+  return server_.aof.write_ok.load() ? "" : "the AOF cannot be written";
+}
+
+void Archiver::note_demotion() {
+  if (const std::shared_ptr<Term> current = term()) current->end(Ending::kDemoted);
+}
+
+ArchiveStats Archiver::stats() const {
+  ArchiveStats stats{.state = ArchiveState::kStandby,
+                     .interval_s = seconds_up(schedule_.interval_ms.load()),
+                     .sent_bytes = health_.sent_bytes.load(),
+                     .bases = health_.bases.load(),
+                     .errors = health_.errors.load(),
+                     .gaps = health_.gaps.load(),
+                     .compression_us = health_.compression_us.load()};
+  const std::shared_ptr<Term> current = term();
+  if (!current && (!server_.lifecycle.has_data() || !leads(server_))) return stats;
+  stats.error = obstacle();
+  if (stats.error.empty()) stats.error = health_.error();
+  stats.state = !stats.error.empty()             ? ArchiveState::kFailing
+                : current && current->archived() ? ArchiveState::kOk
+                                                 : ArchiveState::kStarting;
+  if (!current || !current->has_archived_all())
+    stats.age_s = seconds_up(monotonic_clock_ms() - complete_ms_.load());
+  if (current) {
+    stats.history = current->name();
+    stats.held_bytes = current->tail().held_bytes();
+  }
+  return stats;
+}
+
+// ---- the archive's thread
+
+void Archiver::run() {
+  int64_t backoff_ms = 0;
+  while (thread_.wait_for_work([this] { return term() != nullptr; })) {
+    const std::shared_ptr<Term> current = term();
+    const Status written = write_history(*current);
+    current->end(Ending::kBroken);
+    current->tail().release_all();
+    if (!written.ok() || current->update().ending == Ending::kBroken) {
+      health_.gaps++;
+      log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
+                   current->name().c_str(),
+                   written.ok() ? "the AOF is off, or must be rewritten" : written.error().c_str());
+    }
+    if (!written.ok() && !thread_.is_stopping()) health_.fail(Health::kHistory, written.error());
+    backoff_ms =
+        std::clamp(current->archived() ? 0 : 2 * backoff_ms, kNextTermLeastMs, kNextTermMostMs);
+    next_term_ms_.store(written.ok() ? 0 : monotonic_clock_ms() + backoff_ms);
+    const MutexLock lock(mutex_);
+    term_.reset();
+  }
+}
+
+Status Archiver::write_history(Term& term) {
+  Pruner pruner(open_bucket(options_), term, health_, schedule_);
+  if (Status started = pruner.start(); !started.ok()) return started;
+  const auto pause = [&](int64_t ms) -> Status {
+    if (ms > 0) thread_.wait_for(std::chrono::milliseconds(ms));
+    if (thread_.is_stopping()) return Error{"the server stops before all is sent"};
+    const Status held = term.tail().check_held();
+    return held.ok() ? pruner.check_own_objects() : held;
+  };
+  return HistoryWriter(term, *bucket_, health_, schedule_, pause).run(address_of(options_));
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,146 @@
+#include "archive/catalog.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/format/manifest_text.h"
+#include "archive/shard_bucket.h"
+
+namespace cobnut::archive {
+namespace {
+
+// A master may replace a manifest between the listing and the read.
+constexpr int kCatalogAttempts = 3;
+
+// An earlier version lacks only the newest pieces, which a restore finds by their numbers.
+Status read_newest_version(Bucket& bucket, ListedHistory& history) {
+  if (history.versions.empty())
+    history.problem = missing(kHistoriesFolder + history.name + ".*").message;
+  for (auto number = history.versions.rbegin(); number != history.versions.rend(); ++number) {
+    const VersionId id{history.name, *number};
+    auto object = bucket.get(id.name());
+    if (!object.ok()) return Error{object.error()};
+    Result<History> read = *object ? decode_history(id, **object) : missing(id.name());
+    history.is_readable = read.ok();
+    if (read.ok()) return static_cast<History&>(history) = std::move(*read), Ok{};
+    if (history.problem.empty()) history.problem = read.error();
+  }
+  return Ok{};
+}
+
+// Bases are listed first, because the manifest of their history exists before them (L3).
+Status list_histories(Bucket& bucket, Catalog& catalog) {
+  Status done = bucket.list(kBasesFolder, [&](Bytes name, uint64_t) {
+    if (const auto id = BaseId::parse(name)) catalog.histories[id->history].bases.insert(*id);
+  });
+  if (!done.ok()) return done;
+  done = bucket.list(kHistoriesFolder, [&](Bytes name, uint64_t) {
+    if (const auto id = VersionId::parse(name))
+      catalog.histories[id->history].versions.insert(id->number);
+  });
+  // The newest come first, since only their manifests are still being replaced.
+  for (auto at = catalog.histories.rbegin(); at != catalog.histories.rend() && done.ok(); ++at) {
+    at->second.name = at->first;
+    done = read_newest_version(bucket, at->second);
+  }
+  return done;
+}
+
+}  // namespace
+
+bool ListedHistory::descends_from(const History& other) const {
+  return std::ranges::count(ancestors, other.name) > 0;
+}
+
+const BaseId* ListedHistory::base_at(int64_t time_ms) const {
+  const auto found = std::find_if(bases.rbegin(), bases.rend(),
+                                  [&](const BaseId& id) { return id.time_ms <= time_ms; });
+  return found == bases.rend() ? nullptr : &*found;
+}
+
+const BaseId* ListedHistory::base_before(const Flush& flush) const {
+  const auto found = std::find_if(bases.rbegin(), bases.rend(),
+                                  [&](const BaseId& id) { return id.number <= flush.base; });
+  return found == bases.rend() ? nullptr : &*found;
+}
+
+Result<Catalog> Catalog::read(Bucket& bucket) {
+  Catalog catalog;
+  const auto is_sound = [](const auto& entry) { return entry.second.problem.empty(); };
+  for (int attempt = 0; attempt < kCatalogAttempts; attempt++) {
+    catalog = {};
+    if (Status listed = list_histories(bucket, catalog); !listed.ok()) return Error{listed.error()};
+    if (std::ranges::all_of(catalog.histories, is_sound)) break;
+  }
+  // The newest base counts even if the listing lacks it, so that its loss is an error.
+  for (auto& [name, history] : catalog.histories) {
+    const bool is_being_pruned = history.bases.empty() && catalog.successor_of(history) != nullptr;
+    if (history.newest_base.number != 0 && !is_being_pruned)
+      history.bases.insert(history.newest_base);
+  }
+  return catalog;
+}
+
+const ListedHistory* Catalog::find(const std::string& name) const {
+  const auto found = histories.find(name);
+  return found == histories.end() ? nullptr : &found->second;
+}
+
+const ListedHistory* Catalog::successor_of(const History& history) const {
+  for (const auto& [name, other] : histories) {
+    const bool was_over =
+        history.changed_ms <= other.since_ms || history.ending == Ending::kDemoted;
+    if (was_over && other.is_restorable() && other.descends_from(history)) return &other;
+  }
+  return nullptr;
+}
+
+int64_t Catalog::end_ms_of(const History& history) const {
+  const ListedHistory* const successor = successor_of(history);
+  const bool knows_more = successor != nullptr && successor->parent == history.name;
+  return std::max(history.until_ms, knows_more ? successor->leaves_ms - 1 : 0);
+}
+
+Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket) {
+  std::set<std::string> shards = {""};
+  const Status listed = bucket.list(kShardsFolder, [&](Bytes name, uint64_t) {
+    if (const Bytes id = name.substr(name.find('/') + 1); is_shard_id(id)) shards.emplace(id);
+  });
+  if (!listed.ok()) return Error{listed.error()};
+  std::map<std::string, Catalog> catalogs;
+  for (const std::string& shard : shards) {
+    ShardBucket its_bucket(bucket, shard);
+    Result<Catalog> catalog = Catalog::read(its_bucket);
+    if (!catalog.ok()) return Error{catalog.error()};
+    if (!catalog->histories.empty()) catalogs[shard] = std::move(*catalog);
+  }
+  return catalogs;
+}
+
+Result<Base> read_base(Bucket& bucket, const BaseId& id) {
+  auto object = bucket.get(id.name());
+  if (!object.ok()) return Error{object.error()};
+  return *object ? decode_base(id.name(), **object) : missing(id.name());
+}
+
+Result<ListedPieces> ListedPieces::read(Bucket& bucket) {
+  ListedPieces pieces;
+  const Status listed = bucket.list(kDataFolder, [&](Bytes name, uint64_t size) {
+    const std::optional<PieceId> id = PieceId::parse(name);
+    if (!id) return;
+    pieces.all.add(PieceRun{*id, 1});
+    pieces.bytes[id->series.history] += size;
+  });
+  if (!listed.ok()) return Error{listed.error()};
+  return pieces;
+}
+
+std::optional<PieceId> ListedPieces::first_missing(const Base& base, const History& history) const {
+  for (const auto& [name, file] : base.files) {
+    if (std::optional<PieceId> id = all.first_missing(file)) return id;
+  }
+  return all.first_missing(PieceRun{{{history.name, Series::Kind::kStream}, base.next_stream_piece},
+                                    beyond(history.stream_pieces + 1, base.next_stream_piece)});
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,80 @@
+// The syntax that all manifests share. Each line has a key and its fields, quoted as in redis.conf:
+//
+//   cobnut-archive 1 "bases/..."     the format, and the name of the object
+//   KEY FIELD...
+//   sum 1234                         aof::sum_of() all lines before
+//
+// A reader passes over keys and trailing fields that it does not know.
+#pragma once
+
+#include <concepts>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/numbers.h"
+#include "base/quoting.h"
+#include "base/result.h"
+
+namespace cobnut::archive {
+
+constexpr int kArchiveFormat = 1;
+
+class ManifestText {
+ public:
+  explicit ManifestText(Bytes name) { add("cobnut-archive", kArchiveFormat, name); }
+
+  template <typename... Fields>
+  void add(Bytes key, const Fields&... fields) {
+    text_ += key;
+    (text_.append(" ").append(text_of(fields)), ...);
+    text_ += '\n';
+  }
+  std::string finish();
+
+ private:
+  static std::string text_of(Bytes text) { return in_quotes(text); }
+  static std::string text_of(std::integral auto number) { return std::to_string(number); }
+
+  std::string text_;
+};
+
+class ManifestLine {
+ public:
+  explicit ManifestLine(std::vector<std::string> words) : words_(std::move(words)) {}
+
+  // Reads the fields if the line has this key. No number is negative.
+  template <typename... Fields>
+  bool read(Bytes key, Fields&... fields) {
+    if (words_.empty() || words_[0] != key) return false;
+    require(words_.size() > sizeof...(fields));
+    size_t index = 0;
+    if (!is_malformed_) (parse(words_[++index], fields), ...);
+    return !is_malformed_;
+  }
+  bool require(bool condition) { return is_malformed_ |= !condition, condition; }
+  bool is_malformed() const { return is_malformed_; }
+
+ private:
+  static void parse(const std::string& word, std::string& text) { text = word; }
+  template <std::integral Number>
+  void parse(const std::string& word, Number& number) {
+    const std::optional<uint64_t> parsed = parse_uint(word);
+    if (require(parsed && std::in_range<Number>(*parsed))) number = static_cast<Number>(*parsed);
+  }
+
+  std::vector<std::string> words_;
+  bool is_malformed_ = false;
+};
+
+// Verifies the text of the object `name`, and visits its lines.
+Status read_manifest(const std::string& name, Bytes text,
+                     const std::function<void(ManifestLine&)>& visit);
+
+Error damaged(const std::string& name, Bytes why);
+Error missing(const std::string& name);
+
+}  // namespace cobnut::archive

@@ -1,0 +1,170 @@
+#include "archive/format/objects.h"
+
+#include <cstdio>
+
+#include "archive/format/manifest_text.h"
+#include "compression/zstd_frames.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr uint32_t kSkippableMagic = 0x184D2A50;  // RFC 8878, and then the frame's size
+constexpr size_t kSkippableHeaderBytes = 2 * sizeof(uint32_t);
+
+std::string text_of(aof::FileName name) { return aof::file_name(name.number, name.kind); }
+
+aof::FileName file_named(Bytes text, ManifestLine& line) {
+  using Kind = aof::FileHeader::Kind;
+  const Kind kind = text.ends_with(".log") ? Kind::kLog : Kind::kKept;
+  const aof::FileName name{kind, aof::number_in(text, kind)};
+  line.require(name.number != 0);
+  return name;
+}
+
+}  // namespace
+
+// ---- pieces
+
+Status encode_piece(const PieceId& id, const Piece& piece, std::string& object) {
+  ManifestText text(id.name());
+  text.add("piece", text_of(piece.file), piece.offset, piece.bytes.size());
+  const std::string manifest = text.finish();
+  const uint32_t header[] = {kSkippableMagic, static_cast<uint32_t>(manifest.size())};
+  object.assign(reinterpret_cast<const char*>(header), sizeof header).append(manifest);
+  return compression::append_zstd_frame(object, piece.bytes);
+}
+
+Result<Piece> decode_piece(const PieceId& id, Bytes object, std::string& buffer) {
+  const std::string name = id.name();
+  if (object.size() < kSkippableHeaderBytes || load_as<uint32_t>(object.data()) != kSkippableMagic)
+    return damaged(name, "it has no header");
+  const Bytes manifest =
+      object.substr(kSkippableHeaderBytes, load_as<uint32_t>(&object[sizeof kSkippableMagic]));
+  Piece piece;
+  size_t size = 0;
+  Status read = read_manifest(name, manifest, [&](ManifestLine& line) {
+    if (std::string file; line.read("piece", file, piece.offset, size))
+      piece.file = file_named(file, line);
+  });
+  if (!read.ok()) return Error{read.error()};
+  if (size == 0 || size > Piece::kBytesMax) return damaged(name, "its size is out of range");
+  buffer.resize(size);
+  read =
+      compression::read_zstd_frame(object.substr(kSkippableHeaderBytes + manifest.size()), buffer);
+  if (!read.ok()) return damaged(name, read.error());
+  piece.bytes = buffer;
+  return piece;
+}
+
+// ---- bases
+
+void ArchivedFile::append(const PieceRun& run) {
+  if (!runs.empty() && runs.back().first.series == run.first.series &&
+      runs.back().first.number + runs.back().count == run.first.number) {
+    runs.back().count += run.count;
+  } else {
+    runs.push_back(run);
+  }
+}
+
+uint64_t ArchivedFile::pieces() const {
+  uint64_t count = 0;
+  for (const PieceRun& run : runs) count += run.count;
+  return count;
+}
+
+std::string encode_base(const std::string& name, const Base& base) {
+  ManifestText text(name);
+  text.add("compaction", base.from, base.marks);
+  text.add("next", base.next_stream_piece, base.next_base_piece);
+  text.add("previous", base.previous_ms);
+  for (const auto& [file_name, file] : base.files) {
+    text.add("file", text_of(file_name), file.salt, file.end);
+    for (const PieceRun& run : file.runs) text.add("pieces", run.first.name(), run.count);
+  }
+  return text.finish();
+}
+
+Result<Base> decode_base(const std::string& name, Bytes object) {
+  Base base;
+  ArchivedFile* last = nullptr;
+  const Status read = read_manifest(name, object, [&](ManifestLine& line) {
+    line.read("compaction", base.from, base.marks);
+    line.read("next", base.next_stream_piece, base.next_base_piece);
+    line.read("previous", base.previous_ms);
+    std::string text;
+    if (ArchivedFile file; line.read("file", text, file.salt, file.end))
+      last = &(base.files[file_named(text, line)] = file);
+    if (uint32_t count = 0; line.read("pieces", text, count)) {
+      const std::optional<PieceId> first = PieceId::parse(text);
+      if (line.require(first && last != nullptr)) last->runs.push_back({*first, count});
+    }
+  });
+  if (!read.ok()) return Error{read.error()};
+  return base;
+}
+
+// ---- histories
+
+std::string History::slots_at(int64_t time_ms) const {
+  std::string slots = slot_changes.empty() ? "" : slot_changes.front().slots;
+  for (const SlotChange& change : slot_changes) {
+    if (change.time_ms <= time_ms) slots = change.slots;
+  }
+  return slots;
+}
+
+std::string History::point_before(const Flush& flush) const {
+  const std::string place =
+      name + aof::file_name(flush.record.file) + std::to_string(flush.record.byte);
+  char digits[9];
+  snprintf(digits, sizeof digits, "%08x", aof::sum_of(place));
+  return std::string(kBeforeFlush) + digits;
+}
+
+std::string encode_history(const VersionId& id, const History& history) {
+  ManifestText text(id.name());
+  text.add("server", history.server, history.keep_ms);
+  for (const std::string& ancestor : history.ancestors) text.add("ancestor", ancestor);
+  if (!history.parent.empty()) text.add("parent", history.parent, history.leaves_ms);
+  text.add("span", history.since_ms, history.changed_ms, history.until_ms);
+  text.add("ending", static_cast<int>(history.ending));
+  text.add("base", history.newest_base.number, history.newest_base.time_ms);
+  text.add("stream", history.stream_pieces, history.end.file, history.end.byte, history.end_salt);
+  for (const auto& [time_ms, db, record, base] : history.flushes) {
+    db ? text.add("flushdb", time_ms, record.file, record.byte, base, *db)
+       : text.add("flushall", time_ms, record.file, record.byte, base);
+  }
+  for (const auto& [time_ms, slots] : history.slot_changes) text.add("slots", time_ms, slots);
+  return text.finish();
+}
+
+Result<History> decode_history(const VersionId& id, Bytes object) {
+  History history;
+  history.name = history.newest_base.history = id.history;
+  const Status read = read_manifest(id.name(), object, [&](ManifestLine& line) {
+    line.read("server", history.server, history.keep_ms);
+    if (std::string name; line.read("ancestor", name) && line.require(is_history_name(name)))
+      history.ancestors.push_back(name);
+    if (line.read("parent", history.parent, history.leaves_ms))
+      line.require(is_history_name(history.parent));
+    line.read("span", history.since_ms, history.changed_ms, history.until_ms);
+    if (uint8_t ending = 0; line.read("ending", ending)) history.ending = Ending{ending};
+    line.read("base", history.newest_base.number, history.newest_base.time_ms);
+    line.read("stream", history.stream_pieces, history.end.file, history.end.byte,
+              history.end_salt);
+    Flush flush;
+    auto& [time_ms, db, record, base] = flush;
+    if (line.read("flushall", time_ms, record.file, record.byte, base) ||
+        line.read("flushdb", time_ms, record.file, record.byte, base, db.emplace()))
+      history.flushes.push_back(flush);
+    if (SlotChange change;
+        line.read("slots", change.time_ms, change.slots) &&
+        line.require(change.slots.find_first_not_of("0123456789,-") == Bytes::npos))
+      history.slot_changes.push_back(change);
+  });
+  if (!read.ok()) return Error{read.error()};
+  return history;
+}
+
+}  // namespace cobnut::archive

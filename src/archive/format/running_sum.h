@@ -1,0 +1,32 @@
+// aof::sum_of() for a frame whose records may come in several parts.
+#pragma once
+
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "base/xxh3.h"
+#include "persist/aof/files/log_format.h"
+
+namespace cobnut::archive {
+
+class RunningSum {
+ public:
+  void add(Bytes part) {
+    if (!has_parts_) XXH3_64bits_reset(&state_);
+    has_parts_ = true;
+    XXH3_64bits_update(&state_, part.data(), part.size());
+  }
+  // The next call begins another sum.
+  uint32_t finish(Bytes last_part) {
+    if (!has_parts_) return aof::sum_of(last_part);
+    add(last_part);
+    has_parts_ = false;
+    return static_cast<uint32_t>(XXH3_64bits_digest(&state_));
+  }
+
+ private:
+  XXH3_state_t state_{};
+  bool has_parts_ = false;
+};
+
+}  // namespace cobnut::archive

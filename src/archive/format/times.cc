@@ -1,0 +1,114 @@
+#include "archive/format/times.h"
+
+#include <cstdio>
+#include <ctime>
+#include <tuple>
+
+#include "base/quoting.h"
+#include "config/durations.h"
+
+namespace cobnut::archive {
+namespace {
+
+// Reads a text from its front, and remembers any failure.
+struct TimeText {
+  bool take(Bytes word) {
+    if (!rest.starts_with(word)) return false;
+    return rest.remove_prefix(word.size()), true;
+  }
+  bool at_digit() const { return !rest.empty() && rest[0] >= '0' && rest[0] <= '9'; }
+  int number(int digits, Bytes then = {}) {
+    int value = 0;
+    for (; digits > 0 && at_digit(); digits--, rest.remove_prefix(1))
+      value = value * 10 + (rest[0] - '0');
+    failed |= digits > 0 || !take(then);
+    return value;
+  }
+
+  Bytes rest;
+  bool failed = false;
+};
+
+// timegm() and mktime() turn a time that does not exist into another one.
+bool is_same_time(const tm& a, const tm& b) {
+  return std::tie(a.tm_year, a.tm_mon, a.tm_mday, a.tm_hour, a.tm_min, a.tm_sec) ==
+         std::tie(b.tm_year, b.tm_mon, b.tm_mday, b.tm_hour, b.tm_min, b.tm_sec);
+}
+
+std::optional<int64_t> local_seconds(const tm& written) {
+  std::optional<int64_t> found;
+  for (const int is_summer : {0, 1}) {
+    tm normal = written;
+    normal.tm_isdst = is_summer;
+    const int64_t seconds = mktime(&normal);
+    if (!is_same_time(normal, written)) continue;
+    if (found && *found != seconds) return std::nullopt;
+    found = seconds;
+  }
+  return found;
+}
+
+std::optional<int64_t> zoned_seconds(const tm& written, TimeText zone) {
+  int64_t east_minutes = 0;
+  if (!zone.take("Z") && !zone.take("UTC")) {
+    const int64_t sign = zone.take("+") ? 1 : zone.take("-") ? -1 : 0;
+    const int64_t hours = zone.number(2);
+    const int64_t minutes = zone.take(":") || zone.at_digit() ? zone.number(2) : 0;
+    zone.failed |= sign == 0 || hours > 23 || minutes > 59;
+    east_minutes = sign * (hours * 60 + minutes);
+  }
+  tm normal = written;
+  const int64_t seconds = timegm(&normal) - east_minutes * 60;
+  if (zone.failed || !zone.rest.empty() || !is_same_time(normal, written)) return std::nullopt;
+  return seconds;
+}
+
+}  // namespace
+
+std::string utc_text(int64_t ms) {
+  const time_t seconds = ms / 1000;
+  tm parts{};
+  gmtime_r(&seconds, &parts);
+  char text[64];
+  const size_t size = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
+  snprintf(text + size, sizeof text - size, ".%03dZ", static_cast<int>(ms % 1000));
+  return text;
+}
+
+std::optional<int64_t> parse_time(Bytes text) {
+  TimeText in{trimmed(text)};
+  tm written{};
+  written.tm_year = in.number(4, "-") - 1900;
+  written.tm_mon = in.number(2, "-") - 1;
+  written.tm_mday = in.number(2);
+  if (!in.take("T") && !in.take(" ")) return std::nullopt;
+  written.tm_hour = in.number(2, ":");
+  written.tm_min = in.number(2);
+  int ms = 0;
+  if (in.take(":")) {
+    written.tm_sec = in.number(2);
+    const bool has_fraction = in.take(".") || in.take(",");
+    for (int weight = 100; has_fraction && in.at_digit(); weight /= 10) ms += weight * in.number(1);
+  }
+  if (in.failed) return std::nullopt;
+  const std::optional<int64_t> seconds =
+      in.rest.empty() ? local_seconds(written) : zoned_seconds(written, {trimmed(in.rest)});
+  if (!seconds || *seconds < 0) return std::nullopt;
+  return *seconds * 1000 + ms;
+}
+
+std::optional<int64_t> parse_time_ago(Bytes text, int64_t now_ms) {
+  constexpr Bytes kAgo = " ago";
+  if (!text.ends_with(kAgo)) return std::nullopt;
+  text.remove_suffix(kAgo.size());
+  const size_t digits = text.find_first_not_of("0123456789");
+  if (digits == 0 || digits == Bytes::npos) return std::nullopt;
+  Bytes unit = trimmed(text.substr(digits));
+  for (const Bytes word : {"seconds", "minutes", "hours", "days"}) {
+    if (word.starts_with(unit)) unit = unit.substr(0, 1);
+  }
+  const auto ms = parse_duration_ms(std::string(text.substr(0, digits)).append(unit), now_ms);
+  return ms ? std::optional(now_ms - *ms) : std::nullopt;
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,186 @@
+#include "archive/reader/choice.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "archive/format/times.h"
+#include "base/numbers.h"
+#include "base/text.h"
+
+namespace cobnut::archive {
+namespace {
+
+using Catalogs = std::map<std::string, Catalog>;
+using Candidates = std::vector<const ListedHistory*>;
+
+// ---- histories
+
+// Keeps the candidates that fit, unless none does.
+template <typename Fits>
+void prefer(Candidates& candidates, Fits fits) {
+  Candidates fitting;
+  for (const ListedHistory* history : candidates) {
+    if (fits(*history)) fitting.push_back(history);
+  }
+  if (!fitting.empty()) candidates = fitting;
+}
+
+// Whether an operator has chosen `later` over `earlier`: by restoring older data, or by running it
+// for all of archive-keep. A server that has just come back empty shows no such choice.
+bool outdates(const ListedHistory& later, const ListedHistory& earlier) {
+  const bool has_older_data = !later.ancestors.empty() && later.ancestors.back() <= earlier.name;
+  return later.since_ms > earlier.until_ms &&
+         (has_older_data || later.until_ms - earlier.until_ms > later.keep_ms);
+}
+
+Error ask_for_history(const Candidates& candidates) {
+  std::string text = "several histories fit. Choose one:";
+  for (const ListedHistory* history : candidates) {
+    text += "\n  --history " + history->name + "  until " + utc_text(history->until_ms) + " on " +
+            printable(history->server) + (history->ancestors.empty() ? ", without a parent" : "");
+  }
+  return Error{text};
+}
+
+Error name_nearest_points(const Catalog& catalog, int64_t time_ms) {
+  int64_t before_ms = 0, after_ms = kNewestMs;
+  for (const auto& [name, history] : catalog.histories) {
+    if (!history.is_restorable()) continue;
+    if (const int64_t end_ms = catalog.end_ms_of(history); end_ms < time_ms)
+      before_ms = std::max(before_ms, end_ms);
+    if (history.oldest_ms() > time_ms) after_ms = std::min(after_ms, history.oldest_ms());
+  }
+  if (before_ms == 0 && after_ms == kNewestMs) return Error{"the archive has no complete base"};
+  if (before_ms == 0)
+    return Error{utc_text(time_ms) + " is before the oldest point, " + utc_text(after_ms)};
+  return Error{utc_text(time_ms) + " is in a gap of the archive, after " + utc_text(before_ms) +
+               (after_ms == kNewestMs ? "" : " and before " + utc_text(after_ms))};
+}
+
+// An idle master sends nothing. So the last span has no end, unless something is known to follow.
+bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t time_ms) {
+  if (time_ms == kNewestMs || time_ms <= catalog.end_ms_of(history)) return false;
+  return history.ending == Ending::kBroken ||
+         std::ranges::any_of(catalog.histories, [&](const auto& entry) {
+           const ListedHistory& other = entry.second;
+           return other.is_restorable()
+                      ? other.since_ms > time_ms
+                      : other.parent == history.name && other.leaves_ms <= time_ms;
+         });
+}
+
+// ---- the wish
+
+Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice& choice) {
+  if (until.empty()) return Ok{};
+  if (!until.starts_with(kBeforeFlush)) {
+    const auto time_ms = until.ends_with("ago") ? parse_time_ago(until, now_ms) : parse_time(until);
+    if (time_ms) return choice.time_ms = *time_ms, Ok{};
+    return Error{"--until " + printable(until) +
+                 ": write a time such as \"2027-01-05 14:02:10\" or \"10m ago\". Around a change "
+                 "of daylight saving, add a zone such as +02:00"};
+  }
+  for (const auto& [shard, catalog] : catalogs) {
+    for (const auto& [name, history] : catalog.histories) {
+      for (const Flush& flush : history.flushes) {
+        if (history.point_before(flush) != until) continue;
+        choice = {shard, &history, history.base_before(flush), flush.time_ms, flush.record};
+        return Ok{};
+      }
+    }
+  }
+  return Error{"--until " + printable(until) + ": the archive lists no such flush"};
+}
+
+Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int64_t time_ms) {
+  for (const auto& [shard, catalog] : catalogs) {
+    if (wish.shard.empty() && (catalogs.size() == 1 || catalog.find(wish.history))) return shard;
+  }
+  if (catalogs.contains(wish.shard)) return wish.shard;
+  const std::vector<ShardSlots> shards = shards_at(catalogs, time_ms);
+  if (shards.empty()) return Error{"--shard: this is not the archive of a cluster"};
+  std::string text = wish.shard.empty() ? "this is the archive of a cluster. Choose a shard:"
+                                        : "there was no such shard at that time. Choose one:";
+  for (size_t i = 0; i < shards.size(); i++) {
+    const bool has_slots = !shards[i].slots.empty();
+    if (has_slots && parse_uint(wish.shard) == i) return shards[i].id;
+    text += "\n  --shard " + (has_slots ? std::to_string(i) + "  slots " + shards[i].slots
+                                        : shards[i].id + "  no slots");
+  }
+  return Error{text};
+}
+
+Result<const ListedHistory*> history_named(const Catalog& catalog, const std::string& name) {
+  const ListedHistory* const history = catalog.find(name);
+  if (history == nullptr) return Error{"the archive has no history " + printable(name)};
+  if (!history->is_readable) return Error{history->problem};
+  return history;
+}
+
+}  // namespace
+
+Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms) {
+  Candidates candidates;
+  for (const auto& [name, history] : catalog.histories) {
+    const ListedHistory* const successor = catalog.successor_of(history);
+    if (history.bases.empty() && history.newest_base.number == 0) continue;
+    if (successor != nullptr && successor->since_ms <= time_ms) continue;
+    if (!history.is_readable && began_ms_of(name) <= time_ms) return Error{history.problem};
+    if (history.is_readable && history.since_ms <= time_ms) candidates.push_back(&history);
+  }
+  prefer(candidates, [&](const History& each) { return time_ms <= each.changed_ms; });
+  prefer(candidates, [&](const History& each) {
+    return each.ending != Ending::kDemoted || time_ms <= each.until_ms ||
+           catalog.successor_of(each);
+  });
+  prefer(candidates, [&](const ListedHistory& each) {
+    return std::ranges::none_of(candidates, [&](auto* other) { return outdates(*other, each); });
+  });
+  if (candidates.size() > 1) return ask_for_history(candidates);
+  if (candidates.empty() || is_in_gap(catalog, *candidates[0], time_ms))
+    return name_nearest_points(catalog, time_ms);
+  return candidates[0];
+}
+
+// A shard keeps its index in a gap, so that no other shard is restored in its place.
+std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
+  std::vector<ShardSlots> shards;
+  for (const auto& [id, catalog] : catalogs) {
+    if (id.empty()) continue;
+    std::string slots;
+    for (const auto& [name, history] : catalog.histories) {
+      if (history.is_readable && history.since_ms <= time_ms) slots = history.slots_at(time_ms);
+    }
+    if (auto master = history_at(catalog, time_ms); master.ok())
+      slots = (*master)->slots_at(time_ms);
+    shards.push_back({id, slots});
+  }
+  std::ranges::sort(shards, {}, [](const ShardSlots& shard) {
+    return std::tuple(shard.slots.empty(), strtoul(shard.slots.c_str(), nullptr, 10), shard.id);
+  });
+  return shards;
+}
+
+// For the other shards of a cluster, the point before a flush is the millisecond before it.
+Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms) {
+  Choice choice;
+  if (Status read = read_until(catalogs, wish.until, now_ms, choice); !read.ok())
+    return Error{read.error()};
+  if (catalogs.empty()) return Error{"the archive is empty"};
+  Result<std::string> shard = choice.before && wish.shard.empty()
+                                  ? choice.shard
+                                  : choose_shard(catalogs, wish, choice.time_ms);
+  if (!shard.ok()) return Error{shard.error()};
+  if (choice.before && *shard == choice.shard) {
+    if (wish.history.empty() || wish.history == choice.history->name) return choice;
+    return Error{"that flush belongs to the history " + choice.history->name};
+  }
+  const int64_t time_ms = choice.time_ms - (choice.before ? 1 : 0);
+  const Catalog& catalog = catalogs.at(*shard);
+  auto history =
+      wish.history.empty() ? history_at(catalog, time_ms) : history_named(catalog, wish.history);
+  if (!history.ok()) return Error{history.error()};
+  return Choice{*shard, *history, (*history)->base_at(time_ms), time_ms, std::nullopt};
+}
+
+}  // namespace cobnut::archive

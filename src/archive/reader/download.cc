@@ -1,0 +1,110 @@
+#include "archive/reader/download.h"
+
+#include <algorithm>
+
+#include "archive/format/manifest_text.h"
+#include "archive/format/times.h"
+#include "archive/reader/listing.h"
+#include "archive/reader/log_builder.h"
+#include "base/clock.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr int64_t kProgressEveryMs = 2000;
+
+class Download {
+ public:
+  Download(Bucket& bucket, const aof::LogDirectory& directory, FILE* progress)
+      : builder_(directory), bucket_(bucket), progress_(progress) {}
+
+  // The files N.log come last, so that the stream can continue the newest.
+  Status fetch_base(const BaseId& id, const Base& base) {
+    using Kind = aof::FileHeader::Kind;
+    if (base.files.empty() || base.files.begin()->first.kind != Kind::kLog)
+      return damaged(id.name(), "it lists no log");
+    for (const auto& [name, file] : base.files) base_bytes_ += file.end;
+    fprintf(progress_, "reading the base of %s: %s\n", utc_text(id.time_ms).c_str(),
+            size_text(base_bytes_).c_str());
+    for (const Kind kind : {Kind::kKept, Kind::kLog}) {
+      for (const auto& [name, file] : base.files) {
+        if (name.kind != kind) continue;
+        if (Status fetched = fetch_file(file); !fetched.ok()) return fetched;
+        if (!builder_.has_read(name, file)) return damaged(id.name(), "its pieces do not fit");
+      }
+    }
+    return Ok{};
+  }
+
+  // A master that was killed may have sent more pieces than its manifest counts.
+  Status fetch_stream(const Choice& choice, const Base& base) {
+    builder_.begin_stream({base.from, base.marks, choice.time_ms, choice.before});
+    PieceId id{{choice.history->name, Series::Kind::kStream}, base.next_stream_piece};
+    for (; !builder_.is_done(); id.number++) {
+      Result<bool> found = fetch(id);
+      if (!found.ok()) return Error{found.error()};
+      if (*found) continue;
+      if (id.number <= choice.history->stream_pieces) return missing(id.name());
+      break;
+    }
+    return builder_.finish();
+  }
+
+  int64_t time_reached(const Choice& choice) const {
+    const int64_t end_ms = std::max(choice.history->until_ms, builder_.newest_ms());
+    return builder_.is_done() ? choice.time_ms : std::min(choice.time_ms, end_ms);
+  }
+
+ private:
+  Status fetch_file(const ArchivedFile& file) {
+    for (const PieceRun& run : file.runs) {
+      for (PieceId id = run.first; id.number - run.first.number < run.count; id.number++) {
+        Result<bool> found = fetch(id);
+        if (!found.ok()) return Error{found.error()};
+        if (!*found) return missing(id.name());
+      }
+    }
+    return Ok{};
+  }
+
+  // False: there is no such piece.
+  Result<bool> fetch(const PieceId& id) {
+    auto object = bucket_.get(id.name());
+    if (!object.ok()) return Error{object.error()};
+    if (!*object) return false;
+    Result<Piece> piece = decode_piece(id, **object, buffer_);
+    if (!piece.ok()) return Error{piece.error()};
+    if (Status added = builder_.add(id.name(), *piece); !added.ok()) return Error{added.error()};
+    bytes_ += piece->bytes.size();
+    if (monotonic_clock_ms() - shown_ms_ >= kProgressEveryMs) show_progress();
+    return true;
+  }
+
+  void show_progress() {
+    shown_ms_ = monotonic_clock_ms();
+    const std::string place = bytes_ < base_bytes_
+                                  ? std::to_string(100 * bytes_ / base_bytes_) + "% of the base"
+                                  : "changes up to " + utc_text(builder_.newest_ms());
+    fprintf(progress_, "read %s: %s\n", size_text(bytes_).c_str(), place.c_str());
+  }
+
+  LogBuilder builder_;
+  Bucket& bucket_;
+  FILE* const progress_;
+  std::string buffer_;
+  uint64_t bytes_ = 0, base_bytes_ = 0;
+  int64_t shown_ms_ = monotonic_clock_ms();
+};
+
+}  // namespace
+
+Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
+                         const aof::LogDirectory& directory, FILE* progress) {
+  Download running(bucket, directory, progress);
+  Status fetched = running.fetch_base(*choice.base, base);
+  if (fetched.ok()) fetched = running.fetch_stream(choice, base);
+  if (!fetched.ok()) return Error{fetched.error()};
+  return running.time_reached(choice);
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,122 @@
+#include "archive/restore.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstring>
+#include <filesystem>
+#include <vector>
+
+#include "archive/format/manifest_text.h"
+#include "archive/format/times.h"
+#include "archive/reader/download.h"
+#include "archive/shard_bucket.h"
+#include "base/clock.h"
+#include "persist/aof/files/log_backup.h"
+
+namespace cobnut::archive {
+namespace {
+
+namespace fs = std::filesystem;
+
+// The base's absence may be damage, so the error names it.
+Error explain_lack_of_base(Bucket& bucket, const ListedHistory& history) {
+  if (history.bases.empty() && history.newest_base.number == 0)
+    return Error{"the history " + history.name + " has no complete base"};
+  if (history.bases.empty())
+    return Error{missing(history.newest_base.name()).message + ", or has expired"};
+  const BaseId& oldest = *history.bases.begin();
+  std::string text = "the oldest point of " + history.name + " is " + utc_text(oldest.time_ms);
+  if (Result<Base> base = read_base(bucket, oldest); base.ok() && oldest.number > 1) {
+    const BaseId previous{history.name, oldest.number - 1, base->previous_ms};
+    text += ": " + missing(previous.name()).message + ", or has expired";
+  }
+  return Error{text};
+}
+
+std::vector<fs::path> entries_of(const std::string& directory) {
+  std::vector<fs::path> entries;
+  std::error_code error;
+  for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error))
+    entries.push_back(at->path());
+  return entries;
+}
+
+// The lock keeps another restore out, so its file stays.
+void remove_unfinished(const aof::LogDirectory& directory) {
+  std::error_code ignored;
+  for (const fs::path& path : entries_of(directory.path())) {
+    if (path.extension() == ".log" || path.extension() == ".kept") fs::remove(path, ignored);
+  }
+  aof::remove_snapshot_mark(directory.path());
+}
+
+// Root often restores for a server that runs as the owner of `dir`.
+Status give_to_owner_of(const std::string& dir, const std::string& log) {
+  struct stat about {};
+  if (geteuid() != 0 || stat(dir.c_str(), &about) != 0 || about.st_uid == 0) return Ok{};
+  std::vector<fs::path> paths = entries_of(log);
+  paths.emplace_back(log);
+  for (const fs::path& path : paths) {
+    if (lchown(path.c_str(), about.st_uid, about.st_gid) != 0)
+      return Error{"cannot change the owner of " + path.string() + ": " + strerror(errno)};
+  }
+  return Ok{};
+}
+
+// L8
+Status put_in_place(const aof::LogDirectory& built, const RestoreRequest& request,
+                    const Restored& restored) {
+  Status done = aof::add_snapshot_mark(built.path());
+  if (done.ok()) done = give_to_owner_of(request.dir, built.path());
+  if (done.ok() && request.prepare) done = request.prepare(restored);
+  if (!done.ok()) return done;
+  const std::string log = request.dir + "/log";
+  int error = built.sync();
+  if (error == 0 && rename(built.path().c_str(), log.c_str()) != 0) error = errno;
+  if (error == 0) error = sync_directory(request.dir);
+  return error == 0 ? done : Error{"cannot make " + log + ": " + strerror(error)};
+}
+
+Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const RestoreRequest& request,
+                                FILE* progress) {
+  const ListedHistory& history = *choice.history;
+  if (choice.base == nullptr) return explain_lack_of_base(bucket, history);
+  Result<Base> base = read_base(bucket, *choice.base);
+  if (!base.ok()) return Error{base.error()};
+  if (!history.problem.empty())
+    fprintf(progress, "warning: %s; using the version before\n", history.problem.c_str());
+
+  std::error_code ignored;  // The next step reports it.
+  fs::create_directories(request.dir, ignored);
+  auto directory = aof::LogDirectory::open(request.dir + "/" + aof::kRestoringName);
+  if (!directory.ok()) return Error{directory.error()};
+  remove_unfinished(**directory);
+  Result<int64_t> time_ms = download(bucket, choice, *base, **directory, progress);
+  if (!time_ms.ok()) return remove_unfinished(**directory), Error{time_ms.error()};
+  if (choice.time_ms != kNewestMs && *time_ms < choice.time_ms) {
+    fprintf(progress, "the archive has no change between %s and %s\n", utc_text(*time_ms).c_str(),
+            utc_text(choice.time_ms).c_str());
+  }
+  Restored restored{choice.shard, history.slots_at(choice.time_ms), history.name, *time_ms};
+  if (Status put = put_in_place(**directory, request, restored); !put.ok())
+    return Error{put.error()};
+  return restored;
+}
+
+}  // namespace
+
+Result<Restored> restore(Bucket& bucket, const RestoreRequest& request, FILE* progress) {
+  const int64_t now_ms = wall_clock_ms();
+  auto catalogs = read_catalogs(bucket);
+  if (!catalogs.ok()) return Error{catalogs.error()};
+  Result<Choice> choice =
+      choose(*catalogs, {request.until, request.history, request.shard}, now_ms);
+  if (!choice.ok()) return Error{choice.error()};
+  ShardBucket its_bucket(bucket, choice->shard);
+  Result<Restored> restored = restore_choice(its_bucket, *choice, request, progress);
+  if (restored.ok() || choice->shard.empty()) return restored;
+  return Error{"in " + shard_folder(choice->shard) + ": " + restored.error()};
+}
+
+}  // namespace cobnut::archive

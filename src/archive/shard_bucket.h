@@ -1,0 +1,35 @@
+// The archive of one shard of a cluster. Without a shard it is the whole bucket.
+#pragma once
+
+#include <string>
+
+#include "archive/bucket.h"
+#include "archive/format/names.h"
+
+namespace cobnut::archive {
+
+class ShardBucket final : public Bucket {
+ public:
+  ShardBucket(Bucket& whole, const std::string& shard)
+      : whole_(whole), prefix_(shard_folder(shard)) {}
+
+  Status put(const std::string& name, Bytes content) override {
+    return whole_.put(prefix_ + name, content);
+  }
+  Result<std::optional<std::string>> get(const std::string& name) override {
+    return whole_.get(prefix_ + name);
+  }
+  Status list(const std::string& folder, const Visit& visit) override {
+    return whole_.list(prefix_ + folder, [&](Bytes name, uint64_t bytes) {
+      if (name.starts_with(prefix_)) visit(name.substr(prefix_.size()), bytes);
+    });
+  }
+  Status remove(const std::string& name) override { return whole_.remove(prefix_ + name); }
+  void cancel() override { whole_.cancel(); }
+
+ private:
+  Bucket& whole_;
+  const std::string prefix_;
+};
+
+}  // namespace cobnut::archive

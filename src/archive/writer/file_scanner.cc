@@ -1,0 +1,135 @@
+#include "archive/writer/file_scanner.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "base/yield.h"
+#include "command_api/changes/record_head.h"
+#include "server_state/group_records.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr uint64_t kReadStepBytes = 128 << 10;   // A step is scanned while the CPU's cache has it.
+constexpr uint64_t kKeylessBytesMax = 64 << 10;  // No flush or roster is longer.
+
+bool is_about_group(const Record& command) {
+  return command.argv[0] == GroupRecords::kCommand && command.argv.size() > 1 &&
+         !command.argv[1].starts_with(GroupRecords::kIndexPrefix);
+}
+
+void note_if_flush(const Record& command, Flush flush, std::vector<Flush>& flushes) {
+  if (equal_ignore_case(command.argv[0], "flushdb")) flush.db = command.db;
+  if (!flush.db && !equal_ignore_case(command.argv[0], "flushall")) return;
+  if (flushes.size() < History::kFlushesMax) flushes.push_back(flush);
+}
+
+}  // namespace
+
+Status FileScanner::open(aof::LogTail& tail, aof::FileName name, uint64_t size_max) {
+  close();
+  Result<int> opened = tail.open(name);
+  if (!opened.ok()) return Error{opened.error()};
+  file_ = *opened;
+  name_ = name;
+  struct stat about {};
+  char bytes[aof::FileHeader::kBytes];
+  if (fstat(file_, &about) != 0 || pread(file_, bytes, sizeof bytes, 0) != sizeof bytes)
+    return damage_at(0);
+  size_ = size_max == UINT64_MAX ? static_cast<uint64_t>(about.st_size) : size_max;
+  Result<aof::FileHeader> decoded = aof::decode_file_header({bytes, sizeof bytes});
+  if (!decoded.ok() || name != aof::FileName{decoded->kind, decoded->number}) return damage_at(0);
+  header_ = *decoded;
+  return Ok{};
+}
+
+void FileScanner::close() {
+  if (file_ >= 0) ::close(std::exchange(file_, -1));
+  buffer_begin_ = buffer_end_ = 0;
+}
+
+Result<Bytes> FileScanner::read(uint64_t offset, uint64_t size) {
+  const uint64_t end = offset + size;
+  if (offset < buffer_begin_ || offset > buffer_end_ || end > buffer_begin_ + Piece::kBytesMax)
+    buffer_begin_ = buffer_end_ = offset;
+  for (; buffer_end_ < end; yield_core()) {
+    const uint64_t filled = buffer_end_ - buffer_begin_;
+    const uint64_t step = std::min(kReadStepBytes, Piece::kBytesMax - filled);
+    buffer_.reserve(Piece::kBytesMax);
+    buffer_.resize(std::max(buffer_.size(), filled + step));
+    const ssize_t got = pread(file_, &buffer_[filled], step, static_cast<off_t>(buffer_end_));
+    if (got <= 0) return damage_at(buffer_end_);
+    buffer_end_ += static_cast<uint64_t>(got);
+  }
+  return Bytes(&buffer_[offset - buffer_begin_], size);
+}
+
+Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_max) {
+  constexpr uint64_t kHeaderBytes = aof::FrameHeader::kBytes;
+  const uint64_t first = std::max<uint64_t>(offset, aof::FileHeader::kBytes);
+  if (!read(offset, first - offset).ok()) return damage_at(offset);  // The buffer begins there.
+  Frames found;
+  for (found.end = first; found.end < size_;) {
+    const uint64_t records = found.end + kHeaderBytes;
+    Result<Bytes> bytes = read(found.end, kHeaderBytes);
+    aof::FrameHeader frame;
+    if (!bytes.ok() || !aof::decode_frame_header(*bytes, header_.salt, found.end, &frame) ||
+        records > size_ || frame.bytes > size_ - records)
+      return damage_at(found.end);
+    if (found.end != first && records + frame.bytes - offset > bytes_max) break;
+    Status sound = verify_records(records, frame);
+    if (sound.ok() && (frame.flags & aof::FrameHeader::kCompactor) == 0)
+      sound = scan_records(records, frame, found);
+    if (!sound.ok()) return Error{sound.error()};
+    found.end = records + frame.bytes;
+  }
+  return found;
+}
+
+Status FileScanner::verify_records(uint64_t begin, const aof::FrameHeader& frame) {
+  for (uint64_t done = 0;;) {
+    Result<Bytes> part = read(begin + done, std::min(frame.bytes - done, kReadStepBytes));
+    if (!part.ok()) return Error{part.error()};
+    done += part->size();
+    if (done == frame.bytes)
+      return sum_.finish(*part) == frame.records_sum ? Status(Ok{}) : damage_at(begin);
+    sum_.add(*part);
+  }
+}
+
+// Of a record with a key it reads only the head.
+Status FileScanner::scan_records(uint64_t begin, const aof::FrameHeader& frame, Frames& found) {
+  uint64_t atomic_from = begin;
+  std::vector<Bytes> argv;
+  for (uint64_t at = begin; at < begin + frame.bytes;) {
+    const bool is_buffered = at >= buffer_begin_ && at + RecordHead::kBytes <= buffer_end_;
+    if (!is_buffered && !read(at, RecordHead::kBytes).ok()) return damage_at(at);
+    const RecordHead head = head_of_record(&buffer_[at - buffer_begin_]);
+    if (head.bytes == 0) return damage_at(at);
+    if (!head.is_joined) atomic_from = at;
+    bool is_change = head.kind != Record::Kind::kCheckpoint;
+    if (head.kind == Record::Kind::kCommand && head.key_index == 0 &&
+        head.bytes <= kKeylessBytesMax) {
+      Result<Bytes> bytes = read(at, head.bytes);
+      Record command;
+      if (!bytes.ok() || !read_record(&*bytes, &argv, &command)) return damage_at(at);
+      note_if_flush(command, {frame.now_ms, {}, {name_.number, atomic_from}}, found.flushes);
+      is_change = !is_about_group(command);
+    }
+    if (is_change) found.changed_ms = std::max(found.changed_ms, frame.now_ms);
+    at += head.bytes;
+  }
+  return Ok{};
+}
+
+Error FileScanner::damage_at(uint64_t offset) {
+  has_found_damage_ = true;
+  return Error{"the AOF file " + aof::file_name(name_.number, name_.kind) +
+               " is damaged or unreadable at byte " + std::to_string(offset)};
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,55 @@
+// Reads a file of the log through a buffer of one piece, however large its frames are. It verifies
+// each frame, so that no damage reaches the archive, and finds the flushes. Owner: one thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "archive/format/objects.h"
+#include "archive/format/running_sum.h"
+
+namespace cobnut::archive {
+
+class FileScanner {
+ public:
+  // What some frames hold. A copy is no change, and neither is a record about the group.
+  struct Frames {
+    uint64_t end = 0;
+    int64_t changed_ms = 0;  // the time of the latest change; 0: there is none
+    std::vector<Flush> flushes;
+  };
+
+  FileScanner() = default;
+  ~FileScanner() { close(); }
+  FileScanner(const FileScanner&) = delete;
+  FileScanner& operator=(const FileScanner&) = delete;
+
+  // The file counts up to `size_max`.
+  Status open(aof::LogTail& tail, aof::FileName name, uint64_t size_max = UINT64_MAX);
+  void close();
+  const aof::FileHeader& header() const { return header_; }
+  uint64_t size() const { return size_; }
+
+  // Scans the frames from `offset` on that fit into `bytes_max`, and at least one if there is any.
+  Result<Frames> scan(uint64_t offset, uint64_t bytes_max = Piece::kBytesMax);
+  // The bytes stay until the next call. REQUIRES: size <= Piece::kBytesMax
+  Result<Bytes> read(uint64_t offset, uint64_t size);
+  bool has_found_damage() const { return has_found_damage_; }
+
+ private:
+  Status verify_records(uint64_t begin, const aof::FrameHeader& frame);
+  Status scan_records(uint64_t begin, const aof::FrameHeader& frame, Frames& found);
+  Error damage_at(uint64_t offset);
+
+  RunningSum sum_;
+  int file_ = -1;
+  aof::FileName name_;
+  aof::FileHeader header_;
+  uint64_t size_ = 0;
+  std::string buffer_;
+  uint64_t buffer_begin_ = 0, buffer_end_ = 0;  // offsets in the file
+  bool has_found_damage_ = false;
+};
+
+}  // namespace cobnut::archive

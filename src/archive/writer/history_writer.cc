@@ -1,0 +1,293 @@
+#include "archive/writer/history_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "archive/format/manifest_text.h"
+#include "archive/writer/inheritance.h"
+#include "base/log.h"
+#include "config/durations.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr int64_t kRoundMs = 100, kSoonMs = 5;
+constexpr int64_t kSaveSentEveryMs = 10'000;
+constexpr uint64_t kBaseAfterLeastBytes = 1 << 20;
+// A quiet server fills a file with thousands of pieces. A base sends such a file again, whole, so
+// that a restore needs few requests.
+constexpr uint64_t kSmallPiecesMax = 64;
+
+// At its limit, the list loses the state that has lasted shortest.
+void add_slot_change(std::vector<SlotChange>& changes, SlotChange change) {
+  changes.push_back(std::move(change));
+  if (changes.size() <= History::kSlotChangesMax) return;
+  const auto duration = [](auto at) { return at[1].time_ms - at[0].time_ms; };
+  auto shortest = changes.begin() + 1;
+  for (auto at = shortest; at + 1 != changes.end(); ++at) {
+    if (duration(at) < duration(shortest)) shortest = at;
+  }
+  changes.erase(shortest);
+}
+
+}  // namespace
+
+HistoryWriter::HistoryWriter(Term& term, Bucket& bucket, Health& health, const Schedule& schedule,
+                             const Uploader::Pause& pause)
+    : term_(term),
+      tail_(term.tail()),
+      whole_bucket_(bucket),
+      bucket_(bucket, term.shard()),
+      health_(health),
+      schedule_(schedule),
+      pause_(pause),
+      uploader_(bucket_, health, pause) {
+  history_.name = base_id_.history = term.name();
+  stream_.next = {{term.name(), Series::Kind::kStream}, 1};
+  base_upload_.next = {{term.name(), Series::Kind::kBase}, 1};
+}
+
+Status HistoryWriter::run(const std::string& server) {
+  history_.server = server;
+  Result<bool> has_cut = await_first_cut();
+  if (!has_cut.ok()) return Error{has_cut.error()};
+  if (!*has_cut) return Ok{};
+  if (Status begun = begin_history(); !begun.ok()) return begun;
+  Status sent = send_rounds();
+  save_sent_files(tail_.directory(), known_files());
+  if (scanner_.has_found_damage()) term_.ask_for_rewrite();
+  return sent;
+}
+
+// False: the term has ended before anything of it was acknowledged.
+Result<bool> HistoryWriter::await_first_cut() {
+  for (int64_t pause_ms = 1;; pause_ms = std::min(2 * pause_ms, kRoundMs)) {
+    const Term::State state = term_.update();
+    if (std::optional<Result<aof::LogCut>> cut = tail_.take_cut()) {
+      if (cut->ok()) next_cut_ = std::move(**cut);
+      if (!cut->ok()) term_.ask_for_cut();
+    }
+    if (next_cut_ && state.acknowledged.end.offset >= next_cut_->end.offset) {
+      sent_ = {next_cut_->end, {0, next_cut_->time_ms}, state.acknowledged.slots};
+      return true;
+    }
+    if (state.ending != Ending::kOpen) return false;
+    if (Status goes_on = pause_(pause_ms); !goes_on.ok()) return Error{goes_on.error()};
+  }
+}
+
+// The manifest comes before any listing, since it makes the directory of a new archive.
+Status HistoryWriter::begin_history() {
+  history_.ancestors = term_.ancestors();
+  history_.since_ms = history_.changed_ms = history_.until_ms = next_cut_->time_ms;
+  history_.end = next_cut_->end.offset;
+  Status done = await_sync(next_cut_->end);
+  if (done.ok() && !term_.shard().empty()) {
+    history_.slot_changes = {{history_.since_ms, sent_.slots}};
+    const std::string name = kShardsFolder + term_.shard();
+    done = uploader_.retry([&] { return whole_bucket_.put(name, ManifestText(name).finish()); });
+  }
+  if (done.ok()) done = put_manifest();
+  if (!done.ok()) return done;
+
+  Result<Catalog> catalog = uploader_.read<Catalog>();
+  if (!catalog.ok()) return Error{catalog.error()};
+  find_parent(history_, *catalog, *next_cut_, tail_);
+  base_.files = load_sent_files(tail_.directory());
+  Result<ListedPieces> listed =
+      base_.files.empty() ? ListedPieces() : uploader_.read<ListedPieces>();
+  if (!listed.ok()) return Error{listed.error()};
+  std::erase_if(base_.files, [&](const auto& file) {
+    return listed->all.first_missing(file.second).has_value();
+  });
+  begin_base();
+  return put_manifest();
+}
+
+Status HistoryWriter::send_rounds() {
+  for (;;) {
+    const Term::State state = term_.update();
+    const bool is_open = state.ending == Ending::kOpen, has_base = history_.newest_base.number != 0;
+    if (!is_open && !has_base && state.ending != Ending::kStopped) return Ok{};
+    if (!is_open && has_base && history_.end == state.acknowledged.end.offset) {
+      history_.ending = state.ending;
+      return publish(state.acknowledged);
+    }
+    Status done = goal_ ? Ok{} : choose_goal(state);
+    if (done.ok() && goal_) done = advance_stream();
+    if (done.ok() && !unsent_files_.empty() && (is_open || !has_base)) done = advance_base();
+    const bool has_work = goal_ || !unsent_files_.empty() || !is_open;
+    if (!has_work) scanner_.close();
+    if (done.ok()) done = pause_(has_work ? 0 : kRoundMs);
+    if (!done.ok()) return done;
+  }
+}
+
+// ---- the stream
+
+// A complete file goes at once, so that little is left when the interval is over.
+bool HistoryWriter::is_stream_due(const Term::State& state) const {
+  const Term::Point& now = state.acknowledged;
+  if (state.ending != Ending::kOpen) return now.end.offset != history_.end;
+  const bool is_time = monotonic_clock_ms() - sent_.time.clock_ms >= schedule_.interval_ms.load();
+  return (now.end.changed > sent_.end.changed && (is_time || sent_.time.clock_ms == 0)) ||
+         now.end.offset.file > history_.end.file || now.slots != sent_.slots;
+}
+
+// The stream stops at each cut, so that a piece ends there. A cut that has not come yet lies after
+// `state`.
+Status HistoryWriter::choose_goal(const Term::State& state) {
+  if (std::optional<Result<aof::LogCut>> cut = tail_.take_cut()) {
+    has_asked_for_cut_ = false;
+    if (cut->ok()) next_cut_ = std::move(**cut);
+  }
+  if (next_cut_ && next_cut_->end.offset <= state.acknowledged.end.offset) {
+    goal_ = {next_cut_->end, {sent_.time.clock_ms, next_cut_->time_ms}, sent_.slots};
+  } else if (is_stream_due(state)) {
+    goal_ = state.acknowledged;
+  }
+  if (is_base_due() && !std::exchange(has_asked_for_cut_, true)) term_.ask_for_cut();
+  return goal_ ? await_sync(goal_->end) : Ok{};
+}
+
+Status HistoryWriter::await_sync(const aof::LogEnd& end) {
+  while (!term_.is_synced(end)) {
+    if (Status goes_on = pause_(kSoonMs); !goes_on.ok()) return goes_on;
+  }
+  return Ok{};
+}
+
+Status HistoryWriter::advance_stream() {
+  aof::LogOffset& at = history_.end;
+  const aof::LogOffset to = goal_->end.offset;
+  const aof::FileName name{.number = at.file};
+  if (Status open = scanner_.open(tail_, name, at.file == to.file ? to.byte : UINT64_MAX);
+      !open.ok())
+    return open;
+  const aof::FileHeader& header = scanner_.header();
+  if (at.byte == 0 && (header.flags & aof::FileHeader::kAfterFailedSync) != 0)
+    return Error{"the disk of the AOF has failed"};
+  history_.end_salt = header.salt;
+  if (at.byte < scanner_.size()) {
+    const auto file = streamed_.try_emplace(name, ArchivedFile{0, at.byte, at.byte, {}}).first;
+    Result<bool> has_frames = uploader_.send_piece(scanner_, stream_, file->second);
+    if (!has_frames.ok()) return Error{has_frames.error()};
+    if (*has_frames) note_frames(stream_.frames);
+  }
+  if (at.file < to.file && at.byte >= scanner_.size()) {
+    at = {at.file + 1, 0};
+    tail_.release_stream_before(at.file);
+  }
+  if (at != to) return Ok{};
+  if (next_cut_ && next_cut_->end.offset == at) begin_base();
+  return publish(*std::exchange(goal_, std::nullopt));
+}
+
+void HistoryWriter::note_frames(const FileScanner::Frames& frames) {
+  bytes_since_base_ += frames.end - std::exchange(history_.end.byte, frames.end);
+  history_.stream_pieces = stream_.next.number - 1;
+  history_.changed_ms = std::max(history_.changed_ms, frames.changed_ms);
+  std::vector<Flush>& flushes = history_.flushes;
+  for (const Flush& flush : frames.flushes) flushes.emplace_back(flush).base = base_id_.number;
+  if (flushes.size() > History::kFlushesMax)
+    flushes.erase(flushes.begin(), flushes.end() - History::kFlushesMax);
+}
+
+// REQUIRES: the stream is sent up to `point`.
+Status HistoryWriter::publish(const Term::Point& point) {
+  history_.until_ms = std::max({history_.until_ms, history_.changed_ms, point.time.unix_ms});
+  if (point.slots != sent_.slots)
+    add_slot_change(history_.slot_changes, {point.time.unix_ms, point.slots});
+  sent_ = point;
+  if (Status put = put_manifest(); !put.ok()) return put;
+  if (const int64_t now_ms = monotonic_clock_ms(); now_ms - saved_ms_ >= kSaveSentEveryMs) {
+    saved_ms_ = now_ms;
+    save_sent_files(tail_.directory(), known_files());
+  }
+  if (history_.newest_base.number != 0) term_.note_archived(sent_);
+  return Ok{};
+}
+
+Status HistoryWriter::put_manifest() {
+  history_.keep_ms = schedule_.keep_ms.load();
+  const VersionId id{history_.name, ++version_};
+  Status put = uploader_.put(id.name(), encode_history(id, history_));
+  if (put.ok() && version_ > History::kVersionsKept) {  // The pruner repeats it after a failure.
+    const VersionId old{history_.name, version_ - History::kVersionsKept};
+    static_cast<void>(bucket_.remove(old.name()));
+  }
+  return put;
+}
+
+// ---- bases
+
+bool HistoryWriter::is_base_due() const {
+  if (next_cut_ || !unsent_files_.empty() || bytes_since_base_ == 0) return false;
+  return bytes_since_base_ > std::max(base_bytes_, kBaseAfterLeastBytes) ||
+         wall_clock_ms() - base_id_.time_ms >= std::min(kDayMs, schedule_.keep_ms.load());
+}
+
+// REQUIRES: the stream stands at the cut.
+void HistoryWriter::begin_base() {
+  aof::LogCut cut = *std::exchange(next_cut_, std::nullopt);
+  base_ = {known_files(), cut.from, cut.marks, stream_.next.number, 0, base_id_.time_ms};
+  std::erase_if(base_.files, [&](const auto& entry) {
+    const auto& [name, file] = entry;
+    return !cut.files.contains(name) ||
+           file.pieces() > kSmallPiecesMax + file.end / Piece::kBytesMax;
+  });
+  streamed_.clear();
+  base_id_.number++;
+  base_id_.time_ms = std::max({cut.time_ms, history_.changed_ms, base_id_.time_ms});
+  base_bytes_ = bytes_since_base_ = 0;
+  for (const auto& [name, bytes] : cut.files) base_bytes_ += bytes;
+  unsent_files_ = std::move(cut.files);
+}
+
+// It passes the files that the archive has, and sends one piece.
+Status HistoryWriter::advance_base() {
+  for (; !unsent_files_.empty(); unsent_files_.erase(unsent_files_.begin())) {
+    const auto [name, bytes] = *unsent_files_.begin();
+    if (Status open = scanner_.open(tail_, name, bytes); !open.ok()) return open;
+    ArchivedFile& file = base_.files[name];
+    if (file.salt != scanner_.header().salt || file.end > bytes) file = {};
+    if (file.end < bytes) {
+      const Result<bool> sent = uploader_.send_piece(scanner_, base_upload_, file);
+      return sent.ok() ? Status(Ok{}) : Error{sent.error()};
+    }
+    if (name == aof::FileName{.number = history_.end.file}) history_.end_salt = file.salt;
+    tail_.release_from_cut(name);
+  }
+  return finish_base();
+}
+
+Status HistoryWriter::finish_base() {
+  base_.next_base_piece = base_upload_.next.number;
+  const std::string name = base_id_.name();
+  if (Status put = uploader_.put(name, encode_base(name, base_)); !put.ok()) return put;
+  history_.newest_base = base_id_;
+  saved_ms_ = monotonic_clock_ms() - kSaveSentEveryMs;
+  if (Status put = publish(sent_); !put.ok()) return put;
+  health_.bases++;
+  health_.recover(Health::kHistory);
+  if (base_id_.number == 1) {
+    log::info("archive", "the history %s can be restored: parent=%s", history_.name.c_str(),
+              history_.parent.empty() ? "none" : history_.parent.c_str());
+  }
+  return Ok{};
+}
+
+// The files of the last base, with what the stream has added since.
+ArchivedFiles HistoryWriter::known_files() const {
+  ArchivedFiles files = base_.files;
+  for (const auto& [name, added] : streamed_) {
+    ArchivedFile& file = files[name];
+    if (added.begin == 0) file = {.salt = added.salt};
+    if (file.salt != added.salt || file.end != added.begin) continue;
+    for (const PieceRun& run : added.runs) file.append(run);
+    file.end = added.end;
+  }
+  return files;
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,76 @@
+// Writes one term to the archive. Each round sends at most one piece of the stream and one of a
+// base, so that neither holds up the other. Owner: the archive's thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "archive/shard_bucket.h"
+#include "archive/writer/term.h"
+#include "archive/writer/uploader.h"
+
+namespace cobnut::archive {
+
+// The options, as the main thread publishes them.
+struct Schedule {
+  std::atomic<int64_t> interval_ms{0}, keep_ms{0};
+};
+
+class HistoryWriter {
+ public:
+  HistoryWriter(Term& term, Bucket& bucket, Health& health, const Schedule& schedule,
+                const Uploader::Pause& pause);
+
+  // Returns when the term has ended, and all of it is sent. An error: the rest is given up.
+  Status run(const std::string& server);
+
+ private:
+  Result<bool> await_first_cut();
+  Status begin_history();
+  Status send_rounds();
+
+  bool is_stream_due(const Term::State& state) const;
+  Status choose_goal(const Term::State& state);
+  Status advance_stream();
+  Status await_sync(const aof::LogEnd& end);
+  void note_frames(const FileScanner::Frames& frames);
+  Status publish(const Term::Point& point);
+  Status put_manifest();
+
+  bool is_base_due() const;
+  void begin_base();
+  Status advance_base();
+  Status finish_base();
+  ArchivedFiles known_files() const;
+
+  FileScanner scanner_;
+  Term& term_;
+  aof::LogTail& tail_;
+  Bucket& whole_bucket_;
+  ShardBucket bucket_;
+  Health& health_;
+  const Schedule& schedule_;
+  const Uploader::Pause pause_;
+  Uploader uploader_;
+
+  History history_;  // `end` is where the stream stands
+  uint64_t version_ = 0;
+  int64_t saved_ms_ = 0;  // monotonic: the last save_sent_files()
+
+  Upload stream_;
+  Term::Point sent_;
+  std::optional<Term::Point> goal_;  // to which the stream is being sent
+  ArchivedFiles streamed_;           // since the last cut
+
+  bool has_asked_for_cut_ = false;
+  std::optional<aof::LogCut> next_cut_;  // The stream has not reached it yet.
+  Upload base_upload_;
+  BaseId base_id_;
+  Base base_;
+  std::map<aof::FileName, uint64_t> unsent_files_;  // of that base, and their bytes
+  uint64_t base_bytes_ = 0, bytes_since_base_ = 0;
+};
+
+}  // namespace cobnut::archive

@@ -1,0 +1,66 @@
+#include "archive/writer/inheritance.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "persist/aof/files/log_files.h"
+#include "persist/file_bytes.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr char kSentName[] = "sent";
+
+// The parent's own log has the place where it ends. Another server's log can only be compared by
+// time. Returns 0 if compactions have removed the answer.
+int64_t first_change_after(const History& parent, const aof::LogCut& cut, aof::LogTail& tail) {
+  FileScanner scanner;
+  const auto open = [&](uint32_t number) {
+    const auto file = cut.files.find({.number = number});
+    return file != cut.files.end() && scanner.open(tail, file->first, file->second).ok();
+  };
+  const bool is_same_log = open(parent.end.file) && scanner.header().salt == parent.end_salt;
+  aof::LogOffset at = is_same_log ? parent.end : aof::LogOffset{cut.end.offset.file, 0};
+  while (!is_same_log && open(at.file) && scanner.header().made_ms > parent.until_ms) at.file--;
+  for (; at.file <= cut.end.offset.file; at = {at.file + 1, 0}) {
+    if (!open(at.file)) return 0;
+    while (at.byte < scanner.size()) {
+      Result<FileScanner::Frames> frame = scanner.scan(at.byte, 0);
+      if (!frame.ok()) return 0;
+      if (frame->changed_ms > (is_same_log ? 0 : parent.until_ms)) return frame->changed_ms;
+      at.byte = frame->end;
+    }
+  }
+  return cut.time_ms;
+}
+
+}  // namespace
+
+void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cut,
+                 aof::LogTail& tail) {
+  for (const std::string& name : history.ancestors) {
+    const ListedHistory* const parent = catalog.find(name);
+    if (parent == nullptr || !parent->is_restorable()) continue;
+    history.parent = name;
+    history.leaves_ms = std::min(first_change_after(*parent, cut, tail), cut.time_ms);
+    return;
+  }
+}
+
+void save_sent_files(const std::string& directory, ArchivedFiles files) {
+  const int opened = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (opened < 0) return;
+  aof::replace_file(opened, kSentName, encode_base(kSentName, {.files = std::move(files)}));
+  close(opened);
+}
+
+ArchivedFiles load_sent_files(const std::string& directory) {
+  auto file = FileBytes::read(directory + "/" + kSentName);
+  Result<Base> sent = decode_base(kSentName, file.ok() ? (*file)->bytes() : Bytes());
+  return sent.ok() ? std::move(sent->files) : ArchivedFiles();
+}
+
+}  // namespace cobnut::archive

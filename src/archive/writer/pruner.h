@@ -1,0 +1,36 @@
+// Prunes from time to time while a term lasts. It has a thread and a child of its own, since a long
+// listing must not hold up the stream.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "archive/writer/history_writer.h"
+#include "base/worker.h"
+
+namespace cobnut::archive {
+
+class Pruner {
+ public:
+  Pruner(std::unique_ptr<Bucket> bucket, Term& term, Health& health, const Schedule& schedule)
+      : bucket_(std::move(bucket)), term_(term), health_(health), schedule_(schedule) {}
+  ~Pruner();
+  Pruner(const Pruner&) = delete;
+  Pruner& operator=(const Pruner&) = delete;
+
+  Status start();
+  Status check_own_objects() const;  // An error: the term's newest point is damaged.
+
+ private:
+  void run();
+
+  const std::unique_ptr<Bucket> bucket_;
+  Term& term_;
+  Health& health_;
+  const Schedule& schedule_;
+  mutable Mutex mutex_;
+  std::string own_damage_ GUARDED_BY(mutex_);
+  Worker thread_;
+};
+
+}  // namespace cobnut::archive

@@ -1,0 +1,121 @@
+#include "archive/writer/pruning.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "archive/catalog.h"
+#include "archive/format/manifest_text.h"
+#include "config/durations.h"
+
+namespace cobnut::archive {
+namespace {
+
+struct PrunePlan {
+  // Whether nothing of it is needed. One without a base may still be sending its first.
+  bool has_expired(const ListedHistory& history) const {
+    const ListedHistory* const successor = catalog.successor_of(history);
+    if (!history.is_readable) return false;
+    if (history.bases.empty() && history.newest_base.number == 0)
+      return successor || now_ms - history.until_ms > std::max({keep_ms, history.keep_ms, kDayMs});
+    return successor && now_ms - std::max(successor->since_ms, history.until_ms) > keep_ms;
+  }
+
+  void keep_from(const std::string& history, const Base& base) {
+    needed.add(base.files);
+    needed.add_from({{history, Series::Kind::kStream}, base.next_stream_piece});
+    needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
+  }
+
+  // Another master may want to keep its history for longer than this one.
+  const BaseId& oldest_base_to_keep(const ListedHistory& history) const {
+    const bool is_foreign = history.name != own && catalog.successor_of(history) == nullptr;
+    const BaseId* const base =
+        history.base_at(now_ms - std::max(keep_ms, is_foreign ? history.keep_ms : 0));
+    return base != nullptr && history.is_readable ? *base : *history.bases.begin();
+  }
+
+  Status add(const ListedHistory& history) {
+    const bool goes = history.name != own && has_expired(history);
+    const BaseId* const oldest =
+        goes || history.bases.empty() ? nullptr : &oldest_base_to_keep(history);
+    for (const BaseId& id : history.bases) {
+      if (oldest == nullptr || id < *oldest) manifests.push_back(id.name());
+    }
+    for (const uint64_t number : history.versions) {
+      const bool is_old = *history.versions.rbegin() - number >= History::kVersionsKept;
+      if (goes || (is_old && history.problem.empty()))
+        manifests.push_back(VersionId{history.name, number}.name());
+    }
+    if (goes) return Ok{};
+    Result<Base> base = oldest == nullptr ? Base() : read_base(bucket, *oldest);
+    if (!base.ok()) return Error{base.error()};
+    keep_from(history.name, *base);
+    return Ok{};
+  }
+
+  // A history that has begun since the catalog may have pieces in the listing (L3).
+  Status add_newcomers() {
+    return bucket.list(kHistoriesFolder, [&](Bytes name, uint64_t) {
+      const std::optional<VersionId> id = VersionId::parse(name);
+      if (id && catalog.find(id->history) == nullptr) keep_from(id->history, {});
+    });
+  }
+
+  // Manifests go first, so that no listed span ever lacks a piece.
+  Status remove_the_rest(const PieceSet& listed) {
+    for (const std::string& name : manifests) {
+      if (Status removed = bucket.remove(name); !removed.ok()) return removed;
+    }
+    for (const auto& [first, end] : listed.ranges()) {
+      for (PieceId id = first; id.number < end; id.number++) {
+        if (needed.contains(id)) continue;
+        if (Status removed = bucket.remove(id.name()); !removed.ok()) return removed;
+      }
+    }
+    return Ok{};
+  }
+
+  Bucket& bucket;
+  const Catalog& catalog;
+  const std::string& own;
+  int64_t now_ms, keep_ms;
+  std::vector<std::string> manifests = {};  // to remove, in this order
+  PieceSet needed = {};
+};
+
+// A lifecycle rule, or an operator, may have deleted objects.
+Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
+                                  const ListedPieces& pieces) {
+  if (history == nullptr || history->versions.empty() || history->bases.empty())
+    return Pruned{"the bucket has lost its manifests"};
+  if (!history->is_readable) return Error{history->problem};
+  const std::string name = history->bases.rbegin()->name();
+  auto object = bucket.get(name);
+  if (!object.ok()) return Error{object.error()};
+  Result<Base> base = *object ? decode_base(name, **object) : missing(name);
+  if (!base.ok()) return Pruned{base.error()};
+  const std::optional<PieceId> lost = pieces.first_missing(*base, *history);
+  return Pruned{lost ? missing(lost->name()).message : ""};
+}
+
+}  // namespace
+
+Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int64_t keep_ms) {
+  Result<Catalog> catalog = Catalog::read(bucket);
+  if (!catalog.ok()) return Error{catalog.error()};
+  Result<ListedPieces> pieces = ListedPieces::read(bucket);
+  if (!pieces.ok()) return Error{pieces.error()};
+  Result<Pruned> checked = check_newest_point(bucket, catalog->find(own), *pieces);
+  if (!checked.ok() || !checked->own_damage.empty()) return checked;
+
+  PrunePlan plan{bucket, *catalog, own, now_ms, keep_ms};
+  Status done = plan.add_newcomers();
+  for (const auto& [name, history] : catalog->histories) {
+    if (done.ok()) done = plan.add(history);
+  }
+  if (done.ok()) done = plan.remove_the_rest(pieces->all);
+  return done.ok() ? checked : Error{done.error()};
+}
+
+}  // namespace cobnut::archive

@@ -1,0 +1,130 @@
+#include "archive/writer/term.h"
+
+#include "base/quoting.h"
+#include "persist/aof/aof_manager.h"
+#include "server_state/cluster.h"
+#include "server_state/failover_group.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr Bytes kLineageRecord = "archive-history";
+constexpr size_t kAncestorsMax = 64;
+
+std::string shard_of(const Server& server) {
+  return server.cluster.shows_slots() ? server.cluster.cluster->view()->myself().group_id : "";
+}
+
+std::string slots_of(const Server& server) {
+  std::string text;
+  if (!server.cluster.shows_slots()) return text;
+  const auto view = server.cluster.cluster->view();
+  for (const auto [first, last] : view->myself().slots) {
+    text += (text.empty() ? "" : ",") + std::to_string(first);
+    if (last != first) text += "-" + std::to_string(last);
+  }
+  return text;
+}
+
+}  // namespace
+
+bool leads(const Server& server) {
+  const ClusterState& bus = server.cluster;
+  if (server.replication.is_replica.load()) return false;
+  if (bus.group != nullptr) return bus.group->view()->is_master();
+  if (!bus.has_bus()) return true;
+  const auto view = bus.cluster->view();
+  return !bus.is_down.load() && (!view->myself().slots.empty() || !view->open_slots.empty());
+}
+
+Term::Term(Server& server, aof::AofManager& log)
+    : server_(server),
+      log_(log),
+      role_epoch_(server.replication.role_epoch.load()),
+      name_(new_history_name(wall_clock_ms())),
+      shard_(shard_of(server)) {}
+
+void Term::begin(aof::ChangeFeed& feed) {
+  if (server_.lifecycle.phase() > Phase::kServing) return end(Ending::kStopped);
+  if (server_.replication.is_replica.load()) return end(Ending::kDemoted);
+  if (!server_.aof.on.load() || update().ending != Ending::kOpen) return end(Ending::kBroken);
+  auto names = split_quoted(server_.group_records.get(kLineageRecord)).value_or(ancestors());
+  std::erase_if(names, [](const std::string& each) { return !is_history_name(each); });
+  if (names.size() > kAncestorsMax) names.erase(names.begin() + kAncestorsMax - 1, names.end() - 1);
+  std::string lineage = name_;
+  for (const std::string& each : names) lineage += " " + each;
+  feed.write_group_record(kLineageRecord, lineage);
+  const MutexLock lock(mutex_);
+  ancestors_ = std::move(names);
+  ask_for_cut();
+}
+
+Term::State Term::update() {
+  const MutexLock lock(mutex_);
+  advance();
+  return state_;
+}
+
+void Term::end(Ending ending) {
+  const MutexLock lock(mutex_);
+  advance();
+  if (state_.ending == Ending::kOpen) state_.ending = ending;
+  tail_->note_break();
+}
+
+// The role is read last, so that `now` can have nothing of a later one. Under load the newest point
+// is never acknowledged yet, but that of the call before is.
+void Term::advance() {
+  if (state_.ending != Ending::kOpen) return;
+  const Timestamp time = timestamp_now(monotonic_clock_ms());
+  Point now{tail_->written(), time, slots_of(server_)};
+  if (server_.replication.role_epoch.load() != role_epoch_ || shard_of(server_) != shard_) {
+    state_.ending = Ending::kBroken;
+    return tail_->note_break();
+  }
+  if (tail_->is_broken()) {
+    state_.ending = Ending::kBroken;
+    now = {tail_->written(), waiting_.time, waiting_.slots};
+  }
+  for (const Point* point : {&waiting_, &now}) {
+    const BackupState::Fate fate = server_.backups.fate_of(point->end.changed);
+    if (fate == BackupState::Fate::kWaits && point == &waiting_) return;
+    if (fate == BackupState::Fate::kLeaves || fate == BackupState::Fate::kUnbacked)
+      state_.acknowledged = *point;
+  }
+  waiting_ = std::move(now);
+}
+
+std::vector<std::string> Term::ancestors() const {
+  const MutexLock lock(mutex_);
+  return ancestors_;
+}
+
+void Term::ask_for_cut() { log_.cut(tail_); }
+
+void Term::ask_for_rewrite() {
+  if (server_.aof.on.load()) log_.begin_compaction();
+}
+
+bool Term::is_synced(const aof::LogEnd& end) {
+  if (server_.aof.durable.load() >= end.position) return true;
+  return log_.sync_soon(), false;
+}
+
+void Term::note_archived(const Point& point) {
+  const MutexLock lock(mutex_);
+  archived_ = point;
+}
+
+std::optional<Term::Point> Term::archived() const {
+  const MutexLock lock(mutex_);
+  return archived_;
+}
+
+bool Term::has_archived_all() const {
+  const std::optional<Point> point = archived();
+  return point && point->end.changed >= tail_->written().changed && !tail_->is_broken() &&
+         point->slots == slots_of(server_);
+}
+
+}  // namespace cobnut::archive

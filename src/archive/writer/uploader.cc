@@ -1,0 +1,54 @@
+#include "archive/writer/uploader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace cobnut::archive {
+
+Status Uploader::retry(const std::function<Status()>& attempt) {
+  constexpr int64_t kLeastMs = 100, kMostMs = 2000;
+  for (int64_t pause_ms = kLeastMs;; pause_ms = std::min(2 * pause_ms, kMostMs)) {
+    const Status tried = attempt();
+    if (tried.ok()) return health_.recover(Health::kTransfer), Ok{};
+    if (Status goes_on = pause_(0); !goes_on.ok()) return goes_on;
+    health_.fail(Health::kTransfer, tried.error());
+    if (Status goes_on = pause_(pause_ms); !goes_on.ok()) return goes_on;
+  }
+}
+
+Status Uploader::put(const std::string& name, Bytes content) {
+  Status sent = retry([&] { return bucket_.put(name, content); });
+  if (sent.ok()) health_.sent_bytes += content.size();
+  return sent;
+}
+
+Result<bool> Uploader::send_piece(FileScanner& scanner, Upload& upload, ArchivedFile& file) {
+  if (upload.pieces_sent == 0) {
+    Result<FileScanner::Frames> frames = scanner.scan(file.end);
+    if (!frames.ok()) return Error{frames.error()};
+    upload.frames = std::move(*frames);
+  }
+  const uint64_t offset = file.end + upload.pieces_sent * Piece::kBytesMax;
+  Result<Bytes> bytes =
+      scanner.read(offset, std::min(upload.frames.end - offset, Piece::kBytesMax));
+  if (!bytes.ok()) return Error{bytes.error()};
+  const aof::FileHeader& header = scanner.header();
+  const int64_t began_us = thread_cpu_us();
+  Status sent = encode_piece(upload.next, {{header.kind, header.number}, offset, *bytes}, object_);
+  health_.compression_us += static_cast<uint64_t>(thread_cpu_us() - began_us);
+  scanner.close();  // An open file would keep its space while the bucket is away.
+  if (sent.ok()) sent = put(upload.next.name(), object_);
+  if (!sent.ok()) return Error{sent.error()};
+  upload.next.number++;
+  upload.pieces_sent++;
+  if (offset + bytes->size() < upload.frames.end) return false;
+  const uint64_t count = std::exchange(upload.pieces_sent, 0);
+  file.append({{upload.next.series, upload.next.number - count}, count});
+  file.salt = header.salt;
+  file.end = upload.frames.end;
+  return true;
+}
+
+}  // namespace cobnut::archive

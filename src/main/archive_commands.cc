@@ -1,0 +1,79 @@
+#include "main/archive_commands.h"
+
+#include <cstdio>
+#include <filesystem>
+
+#include "archive/format/times.h"
+#include "archive/reader/listing.h"
+#include "archive/restore.h"
+#include "base/random.h"
+
+namespace cobnut {
+namespace {
+
+int fail_with_archive(const char* action, const Options& options, const std::string& why) {
+  fprintf(stderr, "cobnut: cannot %s %s: %s\n", action, options.archive_url.c_str(), why.c_str());
+  return 1;
+}
+
+Status check_has_no_data(const std::filesystem::path& dir, const Options& options) {
+  for (const std::string& name :
+       {std::string("log"), options.dbfilename, options.appenddirname, options.appendfilename}) {
+    std::error_code ignored;
+    if (exists(dir / name, ignored) && !is_empty(dir / name, ignored)) {
+      return Error{(dir / name).string() +
+                   " has data: stop its server and move it away, or choose another --dir"};
+    }
+  }
+  return Ok{};
+}
+
+Status read_and_list(archive::Bucket& bucket, const std::string& folder, const std::string& name) {
+  auto read = bucket.get(name);
+  if (!read.ok()) return Error{read.error()};
+  if (*read != name) return Error{"the object " + name + " does not come back as it was written"};
+  bool is_listed = false;
+  Status listed = bucket.list(folder, [&](Bytes each, uint64_t) { is_listed |= each == name; });
+  return !listed.ok() || is_listed ? listed : Error{"the listing lacks the new object " + name};
+}
+
+}  // namespace
+
+int run_list_archive(const CommandLine& line) {
+  Result<archive::Listing> listing = archive::list_archive(*archive::open_bucket(line.options));
+  if (!listing.ok()) return fail_with_archive("list", line.options, listing.error());
+  if (listing->text.empty()) fputs("the archive has nothing to restore\n", stderr);
+  const bool is_printed = fputs(listing->text.c_str(), stdout) >= 0 && fflush(stdout) == 0;
+  return is_printed && !listing->has_problems ? 0 : 1;
+}
+
+int run_restore(const CommandLine& line) {
+  const Options& options = line.options;
+  const std::string dir = options.dir.empty() ? "." : options.dir;
+  if (const Status is_free = check_has_no_data(dir, options); !is_free.ok())
+    return fail_with_archive("restore", options, is_free.error());
+  const archive::RestoreRequest request{dir, line.until, line.history, line.shard};
+  auto restored = archive::restore(*archive::open_bucket(options), request, stderr);
+  if (!restored.ok()) return fail_with_archive("restore", options, restored.error());
+  printf("restored %s of history %s into %s/log\n", archive::utc_text(restored->time_ms).c_str(),
+         restored->history.c_str(), dir.c_str());
+  if (!restored->shard.empty()) {
+    printf("shard %s slots %s\n", restored->shard.c_str(),
+           restored->slots.empty() ? "none" : restored->slots.c_str());
+  }
+  return 0;
+}
+
+Status try_archive(const Options& options) {
+  if (options.archive_url.empty()) return Ok{};
+  const std::unique_ptr<archive::Bucket> bucket = archive::open_bucket(options);
+  const std::string folder = "checks/", name = folder + random_hex(16);
+  Status tried = bucket->put(name, name);
+  if (tried.ok()) {
+    const Status read = read_and_list(*bucket, folder, name), removed = bucket->remove(name);
+    tried = read.ok() ? removed : read;
+  }
+  return tried.ok() ? tried : Error{"archive-url " + options.archive_url + ": " + tried.error()};
+}
+
+}  // namespace cobnut
