@@ -84,7 +84,7 @@ void Archiver::begin_term_if_due() {
 void Archiver::begin_stop() {
   const int64_t most_ms = server_.lifecycle.hurries() ? kHurriedStopMostMs : kStopMostMs;
   stop_by_ms_ = monotonic_clock_ms() + most_ms;
-  if (const std::shared_ptr<Term> current = term()) current->end(Ending::kStopped);
+  if (const std::shared_ptr<Term> current = term()) current->end(EndReason::kStopped);
   thread_.wake();
 }
 
@@ -109,7 +109,7 @@ std::string Archiver::obstacle() const {
 }
 
 void Archiver::note_demotion() {
-  if (const std::shared_ptr<Term> current = term()) current->end(Ending::kDemoted);
+  if (const std::shared_ptr<Term> current = term()) current->end(EndReason::kDemoted);
 }
 
 ArchiveStats Archiver::stats() const {
@@ -143,9 +143,9 @@ void Archiver::run() {
   while (thread_.wait_for_work([this] { return term() != nullptr; })) {
     const std::shared_ptr<Term> current = term();
     const Status written = write_history(*current);
-    current->end(Ending::kBroken);
+    current->end(EndReason::kBroken);
     current->tail().release_all();
-    if (!written.ok() || current->update().ending == Ending::kBroken) {
+    if (!written.ok() || current->update().end_reason == EndReason::kBroken) {
       health_.gaps++;
       log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
                    current->name().c_str(),

@@ -15,7 +15,7 @@ constexpr int kCatalogAttempts = 3;
 // An earlier version lacks only the newest pieces, which a restore finds by their numbers.
 Status read_newest_version(Bucket& bucket, ListedHistory& history) {
   if (history.versions.empty())
-    history.problem = missing(kHistoriesFolder + history.name + ".*").message;
+    history.problem = missing(kHistoriesPrefix + history.name + ".*").message;
   for (auto number = history.versions.rbegin(); number != history.versions.rend(); ++number) {
     const VersionId id{history.name, *number};
     auto object = bucket.get(id.name());
@@ -30,11 +30,11 @@ Status read_newest_version(Bucket& bucket, ListedHistory& history) {
 
 // Bases are listed first, because the manifest of their history exists before them (L3).
 Status list_histories(Bucket& bucket, Catalog& catalog) {
-  Status done = bucket.list(kBasesFolder, [&](Bytes name, uint64_t) {
+  Status done = bucket.list(kBasesPrefix, [&](Bytes name, uint64_t) {
     if (const auto id = BaseId::parse(name)) catalog.histories[id->history].bases.insert(*id);
   });
   if (!done.ok()) return done;
-  done = bucket.list(kHistoriesFolder, [&](Bytes name, uint64_t) {
+  done = bucket.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
     if (const auto id = VersionId::parse(name))
       catalog.histories[id->history].versions.insert(id->number);
   });
@@ -89,7 +89,7 @@ const ListedHistory* Catalog::find(const std::string& name) const {
 const ListedHistory* Catalog::successor_of(const History& history) const {
   for (const auto& [name, other] : histories) {
     const bool was_over =
-        history.changed_ms <= other.since_ms || history.ending == Ending::kDemoted;
+        history.changed_ms <= other.since_ms || history.end_reason == EndReason::kDemoted;
     if (was_over && other.is_restorable() && other.descends_from(history)) return &other;
   }
   return nullptr;
@@ -103,7 +103,7 @@ int64_t Catalog::end_ms_of(const History& history) const {
 
 Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket) {
   std::set<std::string> shards = {""};
-  const Status listed = bucket.list(kShardsFolder, [&](Bytes name, uint64_t) {
+  const Status listed = bucket.list(kShardsPrefix, [&](Bytes name, uint64_t) {
     if (const Bytes id = name.substr(name.find('/') + 1); is_shard_id(id)) shards.emplace(id);
   });
   if (!listed.ok()) return Error{listed.error()};
@@ -125,7 +125,7 @@ Result<Base> read_base(Bucket& bucket, const BaseId& id) {
 
 Result<ListedPieces> ListedPieces::read(Bucket& bucket) {
   ListedPieces pieces;
-  const Status listed = bucket.list(kDataFolder, [&](Bytes name, uint64_t size) {
+  const Status listed = bucket.list(kDataPrefix, [&](Bytes name, uint64_t size) {
     const std::optional<PieceId> id = PieceId::parse(name);
     if (!id) return;
     pieces.all.add(PieceRun{*id, 1});

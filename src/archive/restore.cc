@@ -116,7 +116,7 @@ Result<Restored> restore(Bucket& bucket, const RestoreRequest& request, FILE* pr
   ShardBucket its_bucket(bucket, choice->shard);
   Result<Restored> restored = restore_choice(its_bucket, *choice, request, progress);
   if (restored.ok() || choice->shard.empty()) return restored;
-  return Error{"in " + shard_folder(choice->shard) + ": " + restored.error()};
+  return Error{"in " + shard_prefix(choice->shard) + ": " + restored.error()};
 }
 
 }  // namespace cobnut::archive

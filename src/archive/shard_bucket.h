@@ -11,7 +11,7 @@ namespace cobnut::archive {
 class ShardBucket final : public Bucket {
  public:
   ShardBucket(Bucket& whole, const std::string& shard)
-      : whole_(whole), prefix_(shard_folder(shard)) {}
+      : whole_(whole), prefix_(shard_prefix(shard)) {}
 
   Status put(const std::string& name, Bytes content) override {
     return whole_.put(prefix_ + name, content);
@@ -19,8 +19,8 @@ class ShardBucket final : public Bucket {
   Result<std::optional<std::string>> get(const std::string& name) override {
     return whole_.get(prefix_ + name);
   }
-  Status list(const std::string& folder, const Visit& visit) override {
-    return whole_.list(prefix_ + folder, [&](Bytes name, uint64_t bytes) {
+  Status list(const std::string& directory, const Visit& visit) override {
+    return whole_.list(prefix_ + directory, [&](Bytes name, uint64_t bytes) {
       if (name.starts_with(prefix_)) visit(name.substr(prefix_.size()), bytes);
     });
   }

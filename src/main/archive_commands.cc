@@ -28,12 +28,13 @@ Status check_has_no_data(const std::filesystem::path& dir, const Options& option
   return Ok{};
 }
 
-Status read_and_list(archive::Bucket& bucket, const std::string& folder, const std::string& name) {
+Status read_and_list(archive::Bucket& bucket, const std::string& directory,
+                     const std::string& name) {
   auto read = bucket.get(name);
   if (!read.ok()) return Error{read.error()};
   if (*read != name) return Error{"the object " + name + " does not come back as it was written"};
   bool is_listed = false;
-  Status listed = bucket.list(folder, [&](Bytes each, uint64_t) { is_listed |= each == name; });
+  Status listed = bucket.list(directory, [&](Bytes each, uint64_t) { is_listed |= each == name; });
   return !listed.ok() || is_listed ? listed : Error{"the listing lacks the new object " + name};
 }
 
@@ -67,10 +68,10 @@ int run_restore(const CommandLine& line) {
 Status try_archive(const Options& options) {
   if (options.archive_url.empty()) return Ok{};
   const std::unique_ptr<archive::Bucket> bucket = archive::open_bucket(options);
-  const std::string folder = "checks/", name = folder + random_hex(16);
+  const std::string directory = "checks/", name = directory + random_hex(16);
   Status tried = bucket->put(name, name);
   if (tried.ok()) {
-    const Status read = read_and_list(*bucket, folder, name), removed = bucket->remove(name);
+    const Status read = read_and_list(*bucket, directory, name), removed = bucket->remove(name);
     tried = read.ok() ? removed : read;
   }
   return tried.ok() ? tried : Error{"archive-url " + options.archive_url + ": " + tried.error()};

@@ -61,10 +61,10 @@ int64_t began_ms_of(Bytes history) { return time_in(history).value_or(0); }
 
 bool is_shard_id(Bytes text) { return text.size() == 40 && is_hex(text); }
 
-std::string shard_folder(const std::string& id) { return id.empty() ? "" : "shard-" + id + "/"; }
+std::string shard_prefix(const std::string& id) { return id.empty() ? "" : "shard-" + id + "/"; }
 
 std::string VersionId::name() const {
-  return kHistoriesFolder + history + "." + std::to_string(number);
+  return kHistoriesPrefix + history + "." + std::to_string(number);
 }
 
 std::optional<VersionId> VersionId::parse(Bytes name) {
@@ -73,7 +73,7 @@ std::optional<VersionId> VersionId::parse(Bytes name) {
 }
 
 std::string BaseId::name() const {
-  return kBasesFolder + history + "." + std::to_string(number) + "." + std::to_string(time_ms);
+  return kBasesPrefix + history + "." + std::to_string(number) + "." + std::to_string(time_ms);
 }
 
 std::optional<BaseId> BaseId::parse(Bytes name) {
@@ -83,7 +83,7 @@ std::optional<BaseId> BaseId::parse(Bytes name) {
 
 std::string PieceId::name() const {
   const std::string digits = std::to_string(number);
-  return kDataFolder + series.history +
+  return kDataPrefix + series.history +
          (series.kind == Series::Kind::kBase ? "/base-" : "/stream-") +
          std::string(kPieceDigits - std::min(digits.size(), kPieceDigits), '0') + digits + ".zst";
 }

@@ -11,8 +11,8 @@
 
 namespace cobnut::archive {
 
-constexpr char kHistoriesFolder[] = "histories/", kBasesFolder[] = "bases/";
-constexpr char kDataFolder[] = "data/", kShardsFolder[] = "shards/";
+constexpr char kHistoriesPrefix[] = "histories/", kBasesPrefix[] = "bases/";
+constexpr char kDataPrefix[] = "data/", kShardsPrefix[] = "shards/";
 
 // Such as 20270105T140210.123Z-9f3c2a1b, so the names sort by their time.
 std::string new_history_name(int64_t unix_ms);
@@ -20,7 +20,7 @@ bool is_history_name(Bytes text);
 int64_t began_ms_of(Bytes history);  // REQUIRES: is_history_name()
 
 bool is_shard_id(Bytes text);
-std::string shard_folder(const std::string& id);  // An empty id gives the root.
+std::string shard_prefix(const std::string& id);  // An empty id gives the root.
 
 struct VersionId {
   std::string history;

@@ -128,7 +128,7 @@ std::string encode_history(const VersionId& id, const History& history) {
   for (const std::string& ancestor : history.ancestors) text.add("ancestor", ancestor);
   if (!history.parent.empty()) text.add("parent", history.parent, history.leaves_ms);
   text.add("span", history.since_ms, history.changed_ms, history.until_ms);
-  text.add("ending", static_cast<int>(history.ending));
+  text.add("ending", static_cast<int>(history.end_reason));
   text.add("base", history.newest_base.number, history.newest_base.time_ms);
   text.add("stream", history.stream_pieces, history.end.file, history.end.byte, history.end_salt);
   for (const auto& [time_ms, db, record, base] : history.flushes) {
@@ -149,7 +149,8 @@ Result<History> decode_history(const VersionId& id, Bytes object) {
     if (line.read("parent", history.parent, history.leaves_ms))
       line.require(is_history_name(history.parent));
     line.read("span", history.since_ms, history.changed_ms, history.until_ms);
-    if (uint8_t ending = 0; line.read("ending", ending)) history.ending = Ending{ending};
+    if (uint8_t end_reason = 0; line.read("ending", end_reason))
+      history.end_reason = EndReason{end_reason};
     line.read("base", history.newest_base.number, history.newest_base.time_ms);
     line.read("stream", history.stream_pieces, history.end.file, history.end.byte,
               history.end_salt);

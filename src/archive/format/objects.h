@@ -72,7 +72,7 @@ struct SlotChange {
   std::string slots;  // such as "0-5460,6000"
 };
 
-enum class Ending : uint8_t {
+enum class EndReason : uint8_t {
   kOpen,  // It goes on, or its server was killed.
   kStopped,
   kDemoted,
@@ -94,7 +94,7 @@ struct History {
   int64_t since_ms = 0;    // the time of its first base
   int64_t changed_ms = 0;  // the time of its last change
   int64_t until_ms = 0;    // It has all that was acknowledged up to then.
-  Ending ending = Ending::kOpen;
+  EndReason end_reason = EndReason::kOpen;
 
   BaseId newest_base;  // Its number is 0 until the first is complete.
   uint64_t stream_pieces = 0;

@@ -60,7 +60,7 @@ Error name_nearest_points(const Catalog& catalog, int64_t time_ms) {
 // An idle master sends nothing. So the last span has no end, unless something is known to follow.
 bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t time_ms) {
   if (time_ms == kNewestMs || time_ms <= catalog.end_ms_of(history)) return false;
-  return history.ending == Ending::kBroken ||
+  return history.end_reason == EndReason::kBroken ||
          std::ranges::any_of(catalog.histories, [&](const auto& entry) {
            const ListedHistory& other = entry.second;
            return other.is_restorable()
@@ -130,7 +130,7 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   }
   prefer(candidates, [&](const History& each) { return time_ms <= each.changed_ms; });
   prefer(candidates, [&](const History& each) {
-    return each.ending != Ending::kDemoted || time_ms <= each.until_ms ||
+    return each.end_reason != EndReason::kDemoted || time_ms <= each.until_ms ||
            catalog.successor_of(each);
   });
   prefer(candidates, [&](const ListedHistory& each) {

@@ -36,16 +36,25 @@ class Download {
     return Ok{};
   }
 
-  // A master that was killed may have sent more pieces than its manifest counts.
+  // A master may have sent more pieces than its manifest counts. Some services show the last of
+  // them before it is complete.
   Status fetch_stream(const Choice& choice, const Base& base) {
     builder_.begin_stream({base.from, base.marks, choice.time_ms, choice.before});
     PieceId id{{choice.history->name, Series::Kind::kStream}, base.next_stream_piece};
     for (; !builder_.is_done(); id.number++) {
-      Result<bool> found = fetch(id);
-      if (!found.ok()) return Error{found.error()};
-      if (*found) continue;
-      if (id.number <= choice.history->stream_pieces) return missing(id.name());
-      break;
+      auto object = bucket_.get(id.name());
+      if (!object.ok()) return Error{object.error()};
+      Result<Piece> piece = decode(id, *object);
+      if (piece.ok()) {
+        if (Status added = add(id, *piece); !added.ok()) return added;
+      } else if (id.number <= choice.history->stream_pieces) {
+        const int64_t sound_ms = std::max(builder_.newest_ms(), choice.base->time_ms);
+        return Error{piece.error() + ". Try a time before " + utc_text(sound_ms)};
+      } else {
+        if (*object)
+          fprintf(progress_, "warning: %s; it is not listed yet\n", piece.error().c_str());
+        break;
+      }
     }
     return builder_.finish();
   }
@@ -59,25 +68,23 @@ class Download {
   Status fetch_file(const ArchivedFile& file) {
     for (const PieceRun& run : file.runs) {
       for (PieceId id = run.first; id.number - run.first.number < run.count; id.number++) {
-        Result<bool> found = fetch(id);
-        if (!found.ok()) return Error{found.error()};
-        if (!*found) return missing(id.name());
+        auto object = bucket_.get(id.name());
+        Result<Piece> piece = object.ok() ? decode(id, *object) : Error{object.error()};
+        if (!piece.ok()) return Error{piece.error()};
+        if (Status added = add(id, *piece); !added.ok()) return added;
       }
     }
     return Ok{};
   }
 
-  // False: there is no such piece.
-  Result<bool> fetch(const PieceId& id) {
-    auto object = bucket_.get(id.name());
-    if (!object.ok()) return Error{object.error()};
-    if (!*object) return false;
-    Result<Piece> piece = decode_piece(id, **object, buffer_);
-    if (!piece.ok()) return Error{piece.error()};
-    if (Status added = builder_.add(id.name(), *piece); !added.ok()) return Error{added.error()};
-    bytes_ += piece->bytes.size();
+  Result<Piece> decode(const PieceId& id, const std::optional<std::string>& object) {
+    return object ? decode_piece(id, *object, buffer_) : missing(id.name());
+  }
+
+  Status add(const PieceId& id, const Piece& piece) {
     if (monotonic_clock_ms() - shown_ms_ >= kProgressEveryMs) show_progress();
-    return true;
+    bytes_ += piece.bytes.size();
+    return builder_.add(id.name(), piece);
   }
 
   void show_progress() {

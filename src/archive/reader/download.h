@@ -10,7 +10,7 @@
 
 namespace cobnut::archive {
 
-// Returns the time that the log shows. It is earlier than the chosen one if the archive ends before.
+// Returns the time that the log shows. The archive may end before the chosen time.
 Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
                          const aof::LogDirectory& directory, FILE* progress);
 

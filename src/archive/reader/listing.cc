@@ -19,8 +19,8 @@ struct ShardLister {
     listing.has_problems = true;
   }
 
-  // The oldest base and all later pieces are all that a history needs (L6). The pieces of an expired
-  // ancestor count for the first history that uses them.
+  // The oldest base and all later pieces are all that a history needs (L6). The pieces of an
+  // expired ancestor count for the first history that uses them.
   void check_objects(const ListedHistory& history) {
     Result<Base> oldest = read_base(bucket, *history.bases.begin());
     Result<Base> newest = read_base(bucket, *history.bases.rbegin());

@@ -1,4 +1,4 @@
-// `cobnut --list-archive`: the spans that can be restored, their flushes, and the gaps between them.
+// `cobnut --list-archive`: the restorable spans, their flushes, and the gaps between them.
 #pragma once
 
 #include <cstdint>

@@ -101,7 +101,7 @@ Status FileScanner::verify_records(uint64_t begin, const aof::FrameHeader& frame
   }
 }
 
-// Of a record with a key it reads only the head.
+// It reads only the head of a record with a key.
 Status FileScanner::scan_records(uint64_t begin, const aof::FrameHeader& frame, Frames& found) {
   uint64_t atomic_from = begin;
   std::vector<Bytes> argv;

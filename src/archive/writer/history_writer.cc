@@ -71,7 +71,7 @@ Result<bool> HistoryWriter::await_first_cut() {
       sent_ = {next_cut_->end, {0, next_cut_->time_ms}, state.acknowledged.slots};
       return true;
     }
-    if (state.ending != Ending::kOpen) return false;
+    if (state.end_reason != EndReason::kOpen) return false;
     if (Status goes_on = pause_(pause_ms); !goes_on.ok()) return Error{goes_on.error()};
   }
 }
@@ -84,7 +84,7 @@ Status HistoryWriter::begin_history() {
   Status done = await_sync(next_cut_->end);
   if (done.ok() && !term_.shard().empty()) {
     history_.slot_changes = {{history_.since_ms, sent_.slots}};
-    const std::string name = kShardsFolder + term_.shard();
+    const std::string name = kShardsPrefix + term_.shard();
     done = uploader_.retry([&] { return whole_bucket_.put(name, ManifestText(name).finish()); });
   }
   if (done.ok()) done = put_manifest();
@@ -107,10 +107,11 @@ Status HistoryWriter::begin_history() {
 Status HistoryWriter::send_rounds() {
   for (;;) {
     const Term::State state = term_.update();
-    const bool is_open = state.ending == Ending::kOpen, has_base = history_.newest_base.number != 0;
-    if (!is_open && !has_base && state.ending != Ending::kStopped) return Ok{};
+    const bool is_open = state.end_reason == EndReason::kOpen,
+               has_base = history_.newest_base.number != 0;
+    if (!is_open && !has_base && state.end_reason != EndReason::kStopped) return Ok{};
     if (!is_open && has_base && history_.end == state.acknowledged.end.offset) {
-      history_.ending = state.ending;
+      history_.end_reason = state.end_reason;
       return publish(state.acknowledged);
     }
     Status done = goal_ ? Ok{} : choose_goal(state);
@@ -128,7 +129,7 @@ Status HistoryWriter::send_rounds() {
 // A complete file goes at once, so that little is left when the interval is over.
 bool HistoryWriter::is_stream_due(const Term::State& state) const {
   const Term::Point& now = state.acknowledged;
-  if (state.ending != Ending::kOpen) return now.end.offset != history_.end;
+  if (state.end_reason != EndReason::kOpen) return now.end.offset != history_.end;
   const bool is_time = monotonic_clock_ms() - sent_.time.clock_ms >= schedule_.interval_ms.load();
   return (now.end.changed > sent_.end.changed && (is_time || sent_.time.clock_ms == 0)) ||
          now.end.offset.file > history_.end.file || now.slots != sent_.slots;

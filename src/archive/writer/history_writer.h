@@ -69,7 +69,7 @@ class HistoryWriter {
   Upload base_upload_;
   BaseId base_id_;
   Base base_;
-  std::map<aof::FileName, uint64_t> unsent_files_;  // of that base, and their bytes
+  std::map<aof::FileName, uint64_t> unsent_files_;  // that base's, and their bytes
   uint64_t base_bytes_ = 0, bytes_since_base_ = 0;
 };
 

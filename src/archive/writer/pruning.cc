@@ -56,7 +56,7 @@ struct PrunePlan {
 
   // A history that has begun since the catalog may have pieces in the listing (L3).
   Status add_newcomers() {
-    return bucket.list(kHistoriesFolder, [&](Bytes name, uint64_t) {
+    return bucket.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
       const std::optional<VersionId> id = VersionId::parse(name);
       if (id && catalog.find(id->history) == nullptr) keep_from(id->history, {});
     });

@@ -45,9 +45,10 @@ Term::Term(Server& server, aof::AofManager& log)
       shard_(shard_of(server)) {}
 
 void Term::begin(aof::ChangeFeed& feed) {
-  if (server_.lifecycle.phase() > Phase::kServing) return end(Ending::kStopped);
-  if (server_.replication.is_replica.load()) return end(Ending::kDemoted);
-  if (!server_.aof.on.load() || update().ending != Ending::kOpen) return end(Ending::kBroken);
+  if (server_.lifecycle.phase() > Phase::kServing) return end(EndReason::kStopped);
+  if (server_.replication.is_replica.load()) return end(EndReason::kDemoted);
+  if (!server_.aof.on.load() || update().end_reason != EndReason::kOpen)
+    return end(EndReason::kBroken);
   auto names = split_quoted(server_.group_records.get(kLineageRecord)).value_or(ancestors());
   std::erase_if(names, [](const std::string& each) { return !is_history_name(each); });
   if (names.size() > kAncestorsMax) names.erase(names.begin() + kAncestorsMax - 1, names.end() - 1);
@@ -65,25 +66,25 @@ Term::State Term::update() {
   return state_;
 }
 
-void Term::end(Ending ending) {
+void Term::end(EndReason end_reason) {
   const MutexLock lock(mutex_);
   advance();
-  if (state_.ending == Ending::kOpen) state_.ending = ending;
+  if (state_.end_reason == EndReason::kOpen) state_.end_reason = end_reason;
   tail_->note_break();
 }
 
 // The role is read last, so that `now` can have nothing of a later one. Under load the newest point
 // is never acknowledged yet, but that of the call before is.
 void Term::advance() {
-  if (state_.ending != Ending::kOpen) return;
+  if (state_.end_reason != EndReason::kOpen) return;
   const Timestamp time = timestamp_now(monotonic_clock_ms());
   Point now{tail_->written(), time, slots_of(server_)};
   if (server_.replication.role_epoch.load() != role_epoch_ || shard_of(server_) != shard_) {
-    state_.ending = Ending::kBroken;
+    state_.end_reason = EndReason::kBroken;
     return tail_->note_break();
   }
   if (tail_->is_broken()) {
-    state_.ending = Ending::kBroken;
+    state_.end_reason = EndReason::kBroken;
     now = {tail_->written(), waiting_.time, waiting_.slots};
   }
   for (const Point* point : {&waiting_, &now}) {

@@ -37,7 +37,7 @@ class Term {
   };
   struct State {
     Point acknowledged;
-    Ending ending = Ending::kOpen;
+    EndReason end_reason = EndReason::kOpen;
   };
 
   Term(Server& server, aof::AofManager& log);
@@ -46,7 +46,7 @@ class Term {
   // are held.
   void begin(aof::ChangeFeed& feed);
   State update();  // The main thread calls it too, since a transfer may take long.
-  void end(Ending ending);
+  void end(EndReason end_reason);
 
   const std::string& name() const { return name_; }
   const std::string& shard() const { return shard_; }

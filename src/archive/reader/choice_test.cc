@@ -1,0 +1,69 @@
+#include "archive/reader/choice.h"
+
+#include <doctest/doctest.h>
+
+#include "archive/testing/test_archive.h"
+
+namespace cobnut::archive {
+namespace {
+
+// The history's name, or the error.
+std::string master_at(Bucket& bucket, int64_t time_ms) {
+  Result<Catalog> catalog = Catalog::read(bucket);
+  auto history = history_at(*catalog, time_ms);
+  return history.ok() ? (*history)->name : history.error();
+}
+
+bool is_gap(const std::string& answer) { return answer.find("in a gap") != std::string::npos; }
+
+TEST_CASE("a restore follows the master of that time") {
+  testing::TestArchive archive;
+  History first = archive.add_history(100, 200);
+  CHECK(master_at(archive, 99).find("before the oldest point") != std::string::npos);
+  CHECK(master_at(archive, 100) == first.name);
+  CHECK(master_at(archive, 900) == first.name);
+
+  SUBCASE("a gap begins at the first change that the parent lacks") {
+    History second = archive.add_history(300, 400, &first);
+    second.leaves_ms = 250;
+    archive.publish(second);
+    CHECK(master_at(archive, 249) == first.name);
+    CHECK(is_gap(master_at(archive, 250)));
+    CHECK(master_at(archive, 300) == second.name);
+    CHECK(master_at(archive, kNewestMs) == second.name);
+  }
+  SUBCASE("a broken history has an end") {
+    first.end_reason = EndReason::kBroken;
+    archive.publish(first);
+    CHECK(is_gap(master_at(archive, 201)));
+    CHECK(master_at(archive, kNewestMs) == first.name);
+  }
+  SUBCASE("a server that comes back empty makes it ask, until the data are restored") {
+    archive.add_history(300, 400);
+    CHECK(master_at(archive, kNewestMs).starts_with("several histories"));
+    const History restored = archive.add_history(500, 600, &first);
+    CHECK(master_at(archive, kNewestMs) == restored.name);
+  }
+  SUBCASE("a copy that runs beside the original makes it ask") {
+    archive.add_history(150, 400, &first);
+    CHECK(master_at(archive, 149) == first.name);
+    CHECK(master_at(archive, 160).starts_with("several histories"));
+    CHECK(master_at(archive, kNewestMs).starts_with("several histories"));
+  }
+  SUBCASE("an old master that returns and steps down does not count") {
+    const History promoted = archive.add_history(300, 310, &first);
+    History returned = archive.add_history(400, 410, &first);
+    returned.end_reason = EndReason::kDemoted;
+    archive.publish(returned);
+    CHECK(master_at(archive, kNewestMs) == promoted.name);
+  }
+  SUBCASE("a history without its manifest is not passed over") {
+    const History second = archive.add_history(300, 400, &first);
+    archive.objects.erase(VersionId{second.name, 1}.name());
+    CHECK(master_at(archive, kNewestMs).ends_with(second.name + ".* is missing"));
+    CHECK(master_at(archive, 150) == first.name);
+  }
+}
+
+}  // namespace
+}  // namespace cobnut::archive

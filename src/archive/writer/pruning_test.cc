@@ -1,0 +1,77 @@
+#include "archive/writer/pruning.h"
+
+#include <doctest/doctest.h>
+
+#include <random>
+
+#include "archive/reader/listing.h"
+#include "archive/testing/test_archive.h"
+
+namespace cobnut::archive {
+namespace {
+
+TEST_CASE("pruning keeps what a point within archive-keep needs") {
+  testing::TestArchive archive;
+  History first = archive.add_history(100, 300);
+  const PieceId old = archive.add_base(first, 200);
+  const auto has = [&](const auto& id) { return archive.objects.contains(id.name()); };
+  const auto prune_at = [&](const History& own, int64_t now_ms, int64_t keep_ms = 1000) {
+    CHECK(prune(archive, own.name, now_ms, keep_ms)->own_damage.empty());
+    CHECK(!list_archive(archive)->has_problems);
+  };
+
+  SUBCASE("a base goes when the next one is old enough") {
+    prune_at(first, 1199);
+    CHECK(has(BaseId{first.name, 1, 100}));
+    prune_at(first, 1200);
+    CHECK(archive.objects.size() == 4);  // the manifest, a base, its piece, and the stream's
+  }
+  SUBCASE("a piece outlives its history while a successor uses it, wherever a pass ends") {
+    History second = archive.add_history(400, 500, &first);
+    archive.add_base(second, 450, old);
+    while (archive.removals_left = 1, !prune(archive, second.name, 9000, 1000).ok())
+      CHECK(!list_archive(archive)->has_problems);
+    CHECK(!has(VersionId{first.name, 1}));
+    CHECK(has(old));
+    CHECK(archive.objects.size() == 4);
+  }
+  SUBCASE("a server that started empty keeps the others' newest point, and their archive-keep") {
+    const History empty = archive.add_history(400, 500);
+    prune_at(empty, 1100, 1);
+    CHECK(has(BaseId{first.name, 1, 100}));
+    prune_at(empty, 1'000'000'000);
+    CHECK(has(first.newest_base));
+  }
+  SUBCASE("a history that begins during the pass keeps its pieces") {
+    std::optional<History> late;
+    archive.before_list = [&](const std::string& directory) {
+      if (directory == kDataPrefix && !late) late = archive.add_history(8000, 8000);
+    };
+    prune_at(first, 9000);
+    CHECK(has(PieceId{{late->name}, 1}));
+  }
+  SUBCASE("nothing goes if the newest point is damaged") {
+    archive.objects.erase(old.name());
+    archive.removals_left = 0;
+    CHECK(prune(archive, first.name, 9000, 1000)->own_damage.find(old.name()) != std::string::npos);
+  }
+}
+
+TEST_CASE("a set of pieces equals a plain set") {
+  std::mt19937 random(1);
+  const auto any_run = [&] {
+    return PieceRun{{{random() % 2 == 0 ? "a" : "b"}, random() % 400}, 1 + random() % 5};
+  };
+  PieceSet set;
+  std::set<PieceId> plain;
+  for (int step = 0; step < 500; step++) {
+    PieceRun added = any_run(), asked = any_run();
+    for (set.add(added); added.count-- > 0; added.first.number++) plain.insert(added.first);
+    const std::optional<PieceId> found = set.first_missing(asked);
+    for (; asked.count > 0 && plain.contains(asked.first); asked.count--) asked.first.number++;
+    CHECK((asked.count == 0 ? !found : found == asked.first));
+  }
+}
+
+}  // namespace
+}  // namespace cobnut::archive
