@@ -47,11 +47,11 @@ class ChildBucket final : public Bucket {
     if (const Status got = status_of("read", name, reply); !got) return Error{got.error()};
     return std::optional(std::move(reply.content));
   }
-  Status list(const std::string& folder, const Visit& visit) override {
-    BucketMessage reply = call(BucketMessage::kList, folder);
+  Status list(const std::string& directory, const Visit& visit) override {
+    BucketMessage reply = call(BucketMessage::kList, directory);
     for (; reply.kind == BucketMessage::kListed; reply = next_reply())
       visit(reply.name, parse_uint(reply.content).value_or(0));
-    return status_of("list", folder, reply);
+    return status_of("list", directory, reply);
   }
   Status remove(const std::string& name) override {
     return status_of("delete", name, call(BucketMessage::kRemove, name));

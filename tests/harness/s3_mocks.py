@@ -133,7 +133,7 @@ class MockS3(Service):
 
     def refusal(self, request: Request) -> Reply | None:
         key_id, scope, signed, signature = re.findall(
-            r"Credential=(\w+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)", request.headers["authorization"])[0]
+            r"Credential=([^/]+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)", request.headers["authorization"])[0]
         echo = f"<Message>{escape(str([request.headers, self.accounts]))}</Message>"
         secret, token = self.accounts.get(key_id, ("", ""))
         if scope.split("/")[1] != self.region:

@@ -32,7 +32,7 @@ class Backend {
 
   virtual Status put(const std::string& name, Bytes content) = 0;
   virtual Result<std::optional<std::string>> get(const std::string& name) = 0;
-  virtual Status list(const std::string& folder, const Visit& visit) = 0;
+  virtual Status list(const std::string& directory, const Visit& visit) = 0;
   virtual Status remove(const std::string& name) = 0;
 };
 

@@ -73,7 +73,7 @@ Result<Credentials> container_credentials(WebClient& web, const std::string& url
   if (!token) return Error{token.error()};
   if (!fits_header(*token)) return Error{"the authorization token must be one line of ASCII"};
   WebRequest request{.url = url, .is_local = true};
-  if (!token->empty()) request.headers.push_back("Authorization: " + *token);
+  if (!token->empty()) request.headers["authorization"] = *token;
   Result<std::string> json = fetch_text(web, request);
   return json ? parse_credentials_json(*json) : Error{json.error()};
 }
@@ -85,13 +85,13 @@ Result<Credentials> instance_credentials(WebClient& web) {
   Result<std::string> token =
       fetch_text(web, {.method = "PUT",
                        .url = host + "/latest/api/token",
-                       .headers = {"X-aws-ec2-metadata-token-ttl-seconds: 300"},
+                       .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}},
                        .body = "",
                        .is_local = true});
   if (!token) return Error{token.error()};
   if (!fits_header(*token)) return Error{"the reply is not a token"};
   WebRequest request{.url = host + "/latest/meta-data/iam/security-credentials/",
-                     .headers = {"X-aws-ec2-metadata-token: " + *token},
+                     .headers = {{"x-aws-ec2-metadata-token", *token}},
                      .is_local = true};
   Result<std::string> role = fetch_text(web, request);
   if (!role) return Error{"cannot find the role: " + role.error()};

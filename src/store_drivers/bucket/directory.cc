@@ -18,7 +18,7 @@
 namespace cobnut::store_drivers::bucket {
 namespace {
 
-constexpr mode_t kFolderMode = 0750, kObjectMode = 0640;  // as in the AOF
+constexpr mode_t kDirectoryMode = 0750, kObjectMode = 0640;  // as in the AOF
 // Temporary files are in the root. No object's name has a "~", so the session does not list them.
 constexpr char kTemporaryPrefix[] = ".cobnut-upload~";
 constexpr int64_t kStaleSeconds = 3'600;
@@ -67,10 +67,10 @@ class DirectoryBackend final : public Backend {
     int error = write_synced_file(temporary, content);
     if (error == 0) error = move_into_place(temporary, name);
     if (error != 0) unlink(temporary.c_str());
-    // Another process may have made a folder and not synced its parent yet.
-    for (std::string folder = name; error == 0 && folder != ".";) {
-      folder = parent_of(folder);
-      error = sync_directory(path_of(folder));
+    // Another process may have made a directory and not synced its parent yet.
+    for (std::string directory = name; error == 0 && directory != ".";) {
+      directory = parent_of(directory);
+      error = sync_directory(path_of(directory));
     }
     return error == 0 ? Status(Ok{}) : path_error(root_, error);
   }
@@ -84,24 +84,25 @@ class DirectoryBackend final : public Backend {
     return std::optional<std::string>();
   }
 
-  // The root may come or go at any time, so it is checked before and after each folder.
-  Status list(const std::string& folder, const Visit& visit) override {
+  // The root may come or go at any time, so it is checked before and after each directory.
+  Status list(const std::string& directory, const Visit& visit) override {
     if (Status found = find_root(); !found) return found;
     const auto take = [&](const std::string& entry, const struct stat& about) -> Status {
-      if (S_ISDIR(about.st_mode)) return list(folder + entry + "/", visit);
-      if (S_ISREG(about.st_mode)) visit(folder + entry, static_cast<uint64_t>(about.st_size));
+      if (S_ISDIR(about.st_mode)) return list(directory + entry + "/", visit);
+      if (S_ISREG(about.st_mode)) visit(directory + entry, static_cast<uint64_t>(about.st_size));
       return Ok{};
     };
-    if (Status listed = for_each_entry(path_of(folder), take); !listed) return listed;
+    if (Status listed = for_each_entry(path_of(directory), take); !listed) return listed;
     return find_root();
   }
 
   // The sync keeps the order of deletions: no manifest returns after its data has gone.
   Status remove(const std::string& name) override {
     if (unlink(path_of(name).c_str()) != 0 && errno != ENOENT) return path_error(root_);
-    std::string folder = parent_of(name);
-    while (folder != "." && rmdir(path_of(folder).c_str()) == 0) folder = parent_of(folder);
-    const int error = sync_directory(path_of(folder));
+    std::string directory = parent_of(name);
+    while (directory != "." && rmdir(path_of(directory).c_str()) == 0)
+      directory = parent_of(directory);
+    const int error = sync_directory(path_of(directory));
     return error == 0 || error == ENOENT ? find_root() : path_error(root_, error);
   }
 
@@ -115,19 +116,19 @@ class DirectoryBackend final : public Backend {
   // A missing parent may be a volume that is not mounted, so it is not made.
   Status make_root() const {
     if (find_root()) return Ok{};
-    if (mkdir(root_.c_str(), kFolderMode) != 0 && errno != EEXIST) return path_error(root_);
+    if (mkdir(root_.c_str(), kDirectoryMode) != 0 && errno != EEXIST) return path_error(root_);
     const int error = sync_directory(path_of(".."));
     return error == 0 ? Status(Ok{}) : path_error(root_, error);
   }
 
-  // Returns 0 or an errno. Another process may remove a new folder while it is still empty.
+  // Returns 0 or an errno. Another process may remove a new directory while it is still empty.
   int move_into_place(const std::string& temporary, const std::string& name) const {
     const std::string path = path_of(name);
     for (int attempt = 1; rename(temporary.c_str(), path.c_str()) != 0; attempt++) {
       if (errno != ENOENT || attempt == kRenameAttemptsMax) return errno;
       for (size_t end = name.find('/'); end != Bytes::npos; end = name.find('/', end + 1)) {
-        const std::string folder = path_of(name.substr(0, end));
-        if (mkdir(folder.c_str(), kFolderMode) != 0 && errno != EEXIST && errno != ENOENT)
+        const std::string directory = path_of(name.substr(0, end));
+        if (mkdir(directory.c_str(), kDirectoryMode) != 0 && errno != EEXIST && errno != ENOENT)
           return errno;
       }
     }

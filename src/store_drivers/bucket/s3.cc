@@ -1,5 +1,4 @@
-// A bucket behind S3's interface. libcurl signs the requests. Its older versions sign a URL as it
-// is, so each path and query here is canonical: encoded once, sorted, and without empty values.
+// A bucket behind S3's interface. Each URL here is canonical, as the signature requires.
 #ifdef COBNUT_HAS_HTTP
 
 #include <md5.h>
@@ -87,8 +86,8 @@ class S3Backend final : public Backend {
   Status put(const std::string& name, Bytes content) override {
     return success_of(send({.method = "PUT",
                             .url = object_url(name),
-                            .headers = {"Content-MD5: " + content_md5(content),
-                                        "Content-Type: application/octet-stream"},
+                            .headers = {{"content-md5", content_md5(content)},
+                                        {"content-type", "application/octet-stream"}},
                             .body = content,
                             .check = check_stored}));
   }
@@ -102,8 +101,8 @@ class S3Backend final : public Backend {
     return Error{success_of(std::move(response)).error()};
   }
 
-  Status list(const std::string& folder, const Visit& visit) override {
-    const std::string prefix = location_.prefix + folder;
+  Status list(const std::string& directory, const Visit& visit) override {
+    const std::string prefix = location_.prefix + directory;
     std::string token, earlier_token;  // Brent's method finds a cycle of any length with these two
     for (unsigned number = 1; number <= kListingPagesMax; number++) {
       Result<ListingPage> page = fetch_page(prefix, token);
@@ -163,9 +162,6 @@ class S3Backend final : public Backend {
   Result<WebResponse> send_signed(WebRequest request, const Credentials& credentials) {
     request.credentials = &credentials;
     request.region = location_.region;
-    request.headers.emplace_back("x-amz-content-sha256: UNSIGNED-PAYLOAD");
-    if (!credentials.token.empty())
-      request.headers.push_back("x-amz-security-token: " + credentials.token);
     Result<WebResponse> response = web_.send(request);
     if (!response) return error_at_bucket(response.error());
     return response;
@@ -191,7 +187,6 @@ class S3Backend final : public Backend {
 
 Result<std::unique_ptr<Backend>> open_s3(const BucketSettings& settings,
                                          const Heartbeat& heartbeat) {
-  if (const Status signs = WebClient::check_signing(); !signs) return Error{signs.error()};
   Result<S3Location> location = locate_bucket(settings);
   if (!location) return Error{location.error()};
   return {std::make_unique<S3Backend>(settings, std::move(*location), heartbeat)};

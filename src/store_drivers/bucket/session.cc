@@ -25,7 +25,7 @@ bool is_object_name(Bytes name) {
   return name.size() <= kBucketNameBytesMax && is_word_with(name, ".-_/") && is_plain_path(name);
 }
 
-bool is_folder_name(Bytes name) {
+bool is_directory_name(Bytes name) {
   return name.empty() || (name.ends_with('/') && is_object_name(name.substr(0, name.size() - 1)));
 }
 
@@ -38,7 +38,7 @@ class ArchiveSession {
     if (!backend_) backend_ = open_backend();
     if (!backend_) return fail(backend_.error());
     const std::string& name = request.name;
-    if (!(request.kind == BucketMessage::kList ? is_folder_name(name) : is_object_name(name)))
+    if (!(request.kind == BucketMessage::kList ? is_directory_name(name) : is_object_name(name)))
       return fail("an archive has no such names");
     Backend& backend = **backend_;
     switch (request.kind) {

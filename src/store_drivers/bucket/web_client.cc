@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/clock.h"
 #include "base/numbers.h"
 #include "base/random.h"
 
@@ -22,14 +23,13 @@ constexpr long kConnectSecondsMax = 10;
 constexpr long kStallSeconds = 20, kStallBytesPerSecond = 1'000;
 constexpr long kCurlBufferBytes = 256 << 10;
 constexpr size_t kErrorXmlBytesMax = 64 << 10;
-constexpr unsigned kSigningVersionLeast = 0x075700;  // 7.87 takes the payload's hash from a header
 
 struct BodySink {
   std::string body;
   size_t bytes_max;
 };
 
-// A body that doubled step by step would be copied. Reserved pages cost nothing until they are used.
+// Reserving saves copies, and its pages cost nothing until they are used.
 size_t append_to_sink(char* data, size_t /*one*/, size_t size, void* owner) {
   auto& [body, bytes_max] = *static_cast<BodySink*>(owner);
   if (body.size() + size > bytes_max) return 0;
@@ -41,6 +41,18 @@ size_t append_to_sink(char* data, size_t /*one*/, size_t size, void* owner) {
 int beat_during_transfer(void* heartbeat, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   (*static_cast<Heartbeat*>(heartbeat))();
   return 0;
+}
+
+curl_slist* header_list_of(const WebRequest& request) {
+  WebHeaders headers = request.headers;
+  if (request.credentials != nullptr) {
+    headers = signed_headers(request.method, request.url, std::move(headers), *request.credentials,
+                             request.region, wall_clock_ms());
+  }
+  curl_slist* list = nullptr;
+  for (const auto& [name, value] : headers)
+    list = curl_slist_append(list, (name + ": ").append(value).c_str());
+  return list;
 }
 
 WebResponse response_of(CURL* easy, std::string body) {
@@ -109,12 +121,6 @@ WebClient::WebClient(std::string ca_file, Heartbeat heartbeat)
   ASSERT(easy_ != nullptr);
 }
 
-Status WebClient::check_signing() {
-  const curl_version_info_data& library = *curl_version_info(CURLVERSION_NOW);
-  if (library.version_num >= kSigningVersionLeast) return Ok{};
-  return Error{std::string("S3 needs libcurl 7.87 or later, and this is ") + library.version};
-}
-
 Result<WebResponse> WebClient::send(const WebRequest& request) {
   if (!request.url.starts_with("https://") && !request.url.starts_with("http://"))
     return Error{"the endpoint must begin with https:// or http://"};
@@ -133,9 +139,7 @@ Result<WebResponse> WebClient::send(const WebRequest& request) {
 WebClient::Attempt WebClient::attempt(const WebRequest& request) {
   CURL* easy = easy_.get();
   set_options(request);
-  curl_slist* headers = nullptr;
-  for (const std::string& line : request.headers)
-    headers = curl_slist_append(headers, line.c_str());
+  curl_slist* headers = header_list_of(request);
   BodySink sink{.bytes_max = request.response_bytes_max};
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, append_to_sink);
@@ -182,11 +186,6 @@ void WebClient::set_options(const WebRequest& request) {
     curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
                      static_cast<curl_off_t>(request.body->size()));
     curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request.body->empty() ? "" : request.body->data());
-  }
-  if (request.credentials != nullptr) {
-    curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, ("aws:amz:" + request.region + ":s3").c_str());
-    curl_easy_setopt(easy, CURLOPT_USERNAME, request.credentials->key_id.c_str());
-    curl_easy_setopt(easy, CURLOPT_PASSWORD, request.credentials->secret.c_str());
   }
 }
 

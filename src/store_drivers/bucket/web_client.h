@@ -7,10 +7,9 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "store_drivers/bucket/aws_texts.h"
 #include "store_drivers/bucket/backend.h"
+#include "store_drivers/bucket/signature.h"
 
 namespace cobnut::store_drivers::bucket {
 
@@ -29,7 +28,7 @@ struct WebResponse {
 struct WebRequest {
   const char* method = "GET";
   std::string url;
-  std::vector<std::string> headers;
+  WebHeaders headers;
   std::optional<Bytes> body;
   size_t response_bytes_max = 64 << 10;
   bool is_local = false;  // no proxy can reach the address
@@ -43,8 +42,6 @@ struct WebRequest {
 class WebClient {
  public:
   WebClient(std::string ca_file, Heartbeat heartbeat);
-
-  static Status check_signing();  // whether the libcurl of this machine can sign for S3
 
   // Returns the outcome of the last attempt, whatever its status.
   Result<WebResponse> send(const WebRequest& request);
