@@ -11,22 +11,25 @@ using namespace cobnut::store_drivers::bucket;
 
 namespace {
 
-constexpr Bytes kSamples[] = {
+constexpr Bytes kListing =
     "<?xml version='1.0'?><ListBucketResult xmlns='a/b'><Prefix/><!-- c --><Contents>"
     "<Key>a&amp;&#xe9;<![CDATA[<]]></Key><Size>12</Size></Contents><IsTruncated>true</IsTruncated>"
-    "<NextContinuationToken>t</NextContinuationToken></ListBucketResult>",
-    "<Error><Code>NoSuchKey</Code><Region>eu-west-1</Region></Error>",
+    "<NextContinuationToken>t</NextContinuationToken></ListBucketResult>";
+constexpr Bytes kRefusal = "<Error><Code>NoSuchKey</Code><Region>eu-west-1</Region></Error>";
+constexpr Bytes kStsReply =
     "<R><Credentials><AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey>"
-    "<Expiration>1970-01-01T02:00:01.5+02:00</Expiration></Credentials></R>",
-    R"({"AccessKeyId":"a","SecretAccessKey":"b","Token":"c","Expiration":"1970-01-01T00:00:01Z"})",
-    "[profile default]\r\naws_access_key_id = 'a'\naws_secret_access_key=b ; c\n[other]\n"};
+    "<Expiration>1970-01-01T02:00:01.5+02:00</Expiration></Credentials></R>";
+constexpr Bytes kJsonReply =
+    R"({"AccessKeyId":"a","SecretAccessKey":"b","Token":"c","Expiration":"1970-01-01T00:00:01Z"})";
+constexpr Bytes kIniFile =
+    "[profile default]\r\naws_access_key_id = 'a'\naws_secret_access_key=b ; c\n[other]\n";
 
 void check_samples() {
-  ASSERT(parse_listing(kSamples[0])->objects.at(0).key == "a&\xc3\xa9<");
-  ASSERT(parse_service_error(kSamples[1]).region == "eu-west-1");
-  ASSERT(parse_credentials_xml(kSamples[2])->expires_ms.value_or(0) == 1000);
-  ASSERT(parse_credentials_json(kSamples[3])->expires_ms.value_or(0) == 1000);
-  ASSERT(parse_credentials_file(kSamples[4], "default")->secret == "b");
+  ASSERT(parse_listing(kListing)->objects.at(0).key == "a&\xc3\xa9<");
+  ASSERT(parse_service_error(kRefusal).region == "eu-west-1");
+  ASSERT(parse_credentials_xml(kStsReply)->expires_ms.value_or(0) == 1000);
+  ASSERT(parse_credentials_json(kJsonReply)->expires_ms.value_or(0) == 1000);
+  ASSERT(parse_credentials_file(kIniFile, "default")->secret == "b");
 }
 
 void check_credentials(Result<Credentials> parsed) {
@@ -63,7 +66,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   const Bytes text(reinterpret_cast<const char*>(data) + 2, size - 2);
   check_any(text);
-  for (const Bytes sample : kSamples)
+  for (const Bytes sample : {kListing, kRefusal, kStsReply, kJsonReply, kIniFile})
     check_any(std::string(sample).replace(data[0] % sample.size(), data[1] % 8, text));
   check_key(text.substr(0, utf8_size(text.substr(0, 1024))), data[0]);
   return 0;
