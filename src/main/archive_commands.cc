@@ -7,6 +7,7 @@
 #include "archive/reader/listing.h"
 #include "archive/restore.h"
 #include "base/random.h"
+#include "main/restored_node.h"
 
 namespace cobnut {
 namespace {
@@ -52,7 +53,10 @@ int run_restore(const CommandLine& line) {
   const std::string dir = options.dir.empty() ? "." : options.dir;
   if (const Status is_free = check_has_no_data(dir, options); !is_free.ok())
     return fail_with_archive("restore", options, is_free.error());
-  const archive::RestoreRequest request{dir, line.until, line.history, line.shard};
+  const auto prepare = [&](const archive::Restored& found) {
+    return prepare_restored_node(options, dir, found);
+  };
+  const archive::RestoreRequest request{dir, line.until, line.history, line.shard, prepare};
   auto restored = archive::restore(*archive::open_bucket(options), request, stderr);
   if (!restored.ok()) return fail_with_archive("restore", options, restored.error());
   printf("restored %s of history %s into %s/log\n", archive::utc_text(restored->time_ms).c_str(),
