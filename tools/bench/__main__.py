@@ -40,7 +40,7 @@ from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
                    peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
-from .rows import latency
+from .rows import archive, latency
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -98,7 +98,7 @@ def row_names() -> list[str]:
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             suggestions.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
-            crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) + list(hash_rows.ROWS) +
+            crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) + list(hash_rows.ROWS) + list(archive.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
@@ -311,6 +311,7 @@ class Bench:
             run_eviction_rows(self.options, self.beside_peer)
             placed.run(latency.PAGE, latency.ROWS, latency.Measurements(self.beside_peer))
             hash_rows.run(placed, self.beside_peer, self.options.earlier)
+            placed.run(archive.PAGE, archive.ROWS, self.alone)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
         crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
@@ -443,7 +444,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores`, commands, costs or hashes too: rewrite only their parts;\n"
-                             "with `--rows json,bloom`, follow, search, tier, hosts or eviction: rewrite their parts")
+                             "with `--rows json,bloom`, follow, search, tier, hosts, eviction or archive:\n"
+                             "rewrite their parts")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
     parser.add_argument("--exchanges", default="build/exchanges",
@@ -465,9 +467,10 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     check_trace_options(parser, options)
     check_command_options(parser, options)
-    have_places = has_only(options, "search", "tier", "hosts", "eviction")
+    have_places = has_only(options, "search", "tier", "hosts", "eviction", "archive")
     if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
-        parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, search, tier, hosts or eviction")
+        parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, search, tier, hosts, eviction "
+                     "or archive")
     if options.tier_floor and not os.path.isfile(options.tier_floor):
         parser.error("--tier-floor needs the path of a program")
     if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):

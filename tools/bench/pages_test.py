@@ -11,7 +11,7 @@ from tests.harness import ROOT
 
 from .report import pages, percentile_plot, plot
 from .report.figures import LEAST, NONE, Comparison, Figure, Limits, Table, rounded
-from .rows import cores, latency
+from .rows import archive, cores, latency
 from .rows.hashes import rows as hash_rows
 from .rows.hosts import rows as host_rows, shard_rows
 from .rows.search import curves, rows
@@ -191,6 +191,12 @@ class Hosts(unittest.TestCase):
         self.assertEqual(table.figures, [Figure("GET", [2, 1.3, 1.1])])
         self.assertEqual([line.split()[-2] for line in pages.targets([Table("", "", targets)]).splitlines()[2:]],
                          ["aim", "MISSED", "must"])
+
+
+class Archive(unittest.TestCase):
+    def test_each_row_has_one_place_in_the_real_page(self) -> None:
+        self.assertEqual(pages.MARKED.findall(Path(ROOT, archive.PAGE).read_text(encoding="utf-8")),
+                         [row.replace("_", " ") for row in archive.ROWS])
 
 
 class Latency(unittest.TestCase):
