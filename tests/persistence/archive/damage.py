@@ -1,0 +1,106 @@
+"""Restores that cannot succeed."""
+from __future__ import annotations
+
+import os
+import pathlib
+import random
+from collections.abc import Iterator
+
+from tests.harness import archive, programs, until
+from tests.harness.archive import time_text
+from tests.harness.marks import sanitized
+from tests.harness.preload import DISK_FULL, SYNCS_FAIL, SYNCS_HANG
+from tests.harness.runner import Counts
+
+from .fixture import ArchiveFixture, assert_same, state_of
+
+DAMAGES_FOR_SAMPLE = 5
+
+
+def damages(objects: dict[str, bytes], dice: random.Random) -> Iterator[tuple[str, str, bytes | None]]:
+    """The name of an object, what happens to it, and its content after that."""
+    for name, content in objects.items():
+        at = dice.randrange(len(content))
+        yield name, "missing", None
+        yield name, "empty", b""
+        yield name, f"truncated at {at}", content[:at]
+        yield name, f"damaged at {at}", content[:at] + bytes([content[at] ^ 1]) + content[at + 1:]
+        other = dice.choice([each for each in objects if each != name and each.split("/")[0] == name.split("/")[0]])
+        yield name, f"replaced by {other}", objects[other]
+
+
+@sanitized
+def test_each_object(fixture: ArchiveFixture) -> Counts:
+    """a missing, truncated, damaged or swapped object gives an error that names it, or else the right data"""
+    node, dice, counts = fixture.logged(), random.Random(1), Counts()
+    fixture.write(node, 50)
+    node.flags += fixture.archive_flags
+    for _ in range(2):
+        node.restart(node.terminate).close()
+        fixture.archived_point(node)
+        node.compact_generations()
+        point = fixture.archived_point(node)
+    newest = state_of(node)
+    node.terminate()
+    node.kill()
+    objects = {name: (fixture.url / name).read_bytes() for name in sorted(fixture.objects())}
+    cases = list(damages(objects, dice))
+    for name, what, content in dice.sample(cases, min(len(cases), DAMAGES_FOR_SAMPLE * fixture.samples)):
+        (path := fixture.url / name).unlink()
+        if content is not None:
+            path.write_bytes(content)
+        wanted, flags = dice.choice([(newest, []), (point.contents, ["--until", time_text(point.time_ms)])])
+        run = fixture.try_restore(*flags)
+        if run.returncode == 0:
+            assert_same(state_of(fixture.target), wanted, f"{name} was {what}: {run}")
+        else:
+            assert name in run.stderr, f"{name} was {what}: {run}"
+            assert content is not None or archive.list_archive(fixture.binary, fixture.url).problems, name
+        counts["damages named" if run.returncode else "damages without effect"] += 1
+        path.write_bytes(objects[name])
+    fixture.check(newest)
+    return counts
+
+
+def test_interrupted(fixture: ArchiveFixture) -> None:
+    """a killed restore leaves nothing that starts, and can be repeated"""
+    node, target = fixture.archiving(), fixture.target
+    fixture.archived_point(node)
+    disk = fixture.watched_disk()
+    with disk.failing(SYNCS_HANG) as is_hit:
+        process = programs.spawn([fixture.binary, "--restore", str(fixture.url), "--dir", target.folder],
+                                 os.path.join(fixture.folder, "restore.log"), fixture.folder,
+                                 os.environ | disk.switch.environment)
+        until("the restore syncs a file", is_hit)
+        process.kill()
+        process.wait()
+    target.start()
+    assert target.await_exit() == 1 and "log.restoring" in target.log()
+    archive.restore(fixture.binary, fixture.url, target.folder)
+    assert (target.data_log / "snapshot").is_dir(), "the log lacks the mark of a backup"
+    target.restart(target.kill).close()
+    assert_same(state_of(target), state_of(node), "the second restore")
+
+
+def test_failing_disk_of_restore(fixture: ArchiveFixture) -> None:
+    """a restore that cannot write or sync fails, and leaves no log"""
+    fixture.archived_point(fixture.archiving())
+    disk = fixture.disk()
+    for fault in (DISK_FULL, SYNCS_FAIL):
+        with disk.at(fault):
+            run = archive.try_restore(fixture.binary, fixture.url, fixture.target.folder, environment=disk.environment)
+        assert run.returncode == 1 and not fixture.target.data_log.exists(), run
+
+
+def test_directory_with_data(fixture: ArchiveFixture) -> None:
+    """a restore needs an archive, and changes no directory that has data"""
+    fixture.refusal()
+    assert not fixture.url.exists()
+    fixture.archiving()
+    for name in ("log/1.log", "dump.rdb", "appendonly.aof", "appendonlydir/appendonly.aof.manifest"):
+        fixture.clear_target()
+        (path := pathlib.Path(fixture.target.folder, name)).parent.mkdir(parents=True)
+        path.write_bytes(b"data")
+        run, top = archive.try_restore(fixture.binary, fixture.url, fixture.target.folder), name.split("/")[0]
+        assert run.returncode == 1 and top in run.stderr, run
+        assert os.listdir(fixture.target.folder) == [top] and path.read_bytes() == b"data"

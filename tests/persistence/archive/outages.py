@@ -1,0 +1,124 @@
+"""The archive fails, and the server goes on."""
+import contextlib
+import os
+import signal
+from collections.abc import Iterator
+
+from tests.harness import until
+from tests.harness.archive import archive_info, await_archive, await_archived
+from tests.harness.fixtures.log import LogNode
+from tests.harness.marks import long
+from tests.harness.preload import DISK_SMALL
+
+from .fixture import ArchiveFixture, Point
+
+
+def compacted_points(fixture: ArchiveFixture, node: LogNode) -> list[Point]:
+    """The log has lost the files of these points."""
+    points = []
+    for compact in (node.compact_generations, node.compact):
+        fixture.write(node)
+        points.append(fixture.point(node))
+        fixture.write(node)
+        compact()
+    return points
+
+
+def await_no_links(node: LogNode) -> None:
+    await_archive(node, held_bytes="0")
+    until("no file is kept only for the archive",
+          lambda: not [path for path in node.data_log.glob("archive/*") if links_of(path) == 1])
+
+
+def links_of(path: os.PathLike[str]) -> int:
+    with contextlib.suppress(FileNotFoundError):
+        return os.stat(path).st_nlink
+    return 0
+
+
+def signal_children(node: LogNode, number: int) -> None:
+    for pid in node.children():
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+@contextlib.contextmanager
+def stopped_children(node: LogNode) -> Iterator[None]:
+    signal_children(node, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        signal_children(node, signal.SIGCONT)
+
+
+def test_away(fixture: ArchiveFixture) -> None:
+    """hard links keep the files that compactions delete, so an outage leaves no gap"""
+    node = fixture.archiving()
+    with fixture.away():
+        points = compacted_points(fixture, node)
+        info = await_archive(node, state="failing")
+        assert info["error"] and int(info["errors"]) and int(info["age_seconds"]), info
+        until("INFO counts the files that wait", lambda: int(archive_info(node)["held_bytes"]))
+    await_archived(node)
+    await_no_links(node)
+    fixture.check_points(*points)
+    assert len(fixture.listing().spans) == 1
+
+
+def test_away_beyond_the_reserve(fixture: ArchiveFixture) -> None:
+    """at the reserve of the disk the archive gives up a span, and no write is refused"""
+    def has_given_up() -> bool:
+        node.order("SET", "large", bytes(1 << 20))
+        node.compact()
+        return archive_info(node)["gaps"] != "0"
+
+    disk = fixture.disk()
+    node = fixture.archiving("--min-free-disk", "6mb")
+    before = fixture.archived_point(node)
+    with fixture.away(), disk.at(DISK_SMALL):
+        missed = compacted_points(fixture, node)[-1]
+        until("the archive has given up", has_given_up)
+    fixture.check_points(before, fixture.archived_point(node))
+    assert not fixture.check_unless_in_gap(missed)
+    await_no_links(node)
+
+
+@long
+def test_away_at_start_and_stop(fixture: ArchiveFixture) -> None:
+    """a server starts, serves and stops without its archive"""
+    with fixture.away():
+        node = fixture.logged(*fixture.archive_flags)
+        fixture.write(node)
+        node.restart(node.terminate).close()
+        await_archive(node, state="failing")
+    fixture.check_newest(node)
+
+
+def test_child_stops_and_dies(fixture: ArchiveFixture) -> None:
+    """writes and compactions do not wait for the child process, and a new one sends what is left"""
+    node = fixture.archiving()
+    with stopped_children(node):
+        points = compacted_points(fixture, node)
+        signal_children(node, signal.SIGKILL)
+    await_archived(node)
+    fixture.check_points(*points)
+
+
+@long
+def test_stop_with_stopped_child(fixture: ArchiveFixture) -> None:
+    """a graceful stop gives up on a child that hangs"""
+    node = fixture.archiving()
+    with stopped_children(node):
+        fixture.write(node)
+        node.restart(node.terminate).close()
+    fixture.check_newest(node)
+
+
+def test_emptied(fixture: ArchiveFixture) -> None:
+    """even an idle server notices that its objects are gone, and sends everything again"""
+    node = fixture.archiving("--archive-keep", "8s")
+    fixture.write(node)
+    history = await_archived(node)
+    fixture.url.rename(fixture.url.with_name("lost"))
+    until("a new history has begun", lambda: await_archived(node) != history)
+    fixture.check_newest(node)

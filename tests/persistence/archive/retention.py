@@ -1,0 +1,96 @@
+"""What pruning deletes, on a clock that the scenarios advance."""
+import os
+import shutil
+
+from tests.harness import until
+from tests.harness.archive import await_archived, restored_by, time_text
+from tests.harness.marks import long
+
+from .fixture import ArchiveFixture, state_of
+
+HOUR_SECONDS, DAY_SECONDS = 3600, 86_400
+VALUE_BYTES = 100_000
+
+
+class Calendar:
+    """It begins in the past, so that no restore is asked for a future time."""
+
+    def __init__(self, fixture: ArchiveFixture) -> None:
+        self.fixture, self.clock = fixture, fixture.clock()
+        self.advance(-100 * DAY_SECONDS)
+
+    def advance(self, seconds: int) -> None:
+        self.fixture.shift_seconds += seconds
+        self.clock.set(self.fixture.shift_seconds)
+
+
+def pass_days(fixture: ArchiveFixture, days: int, kept_days: int, steps_of_day: int) -> str:
+    """Each step replaces a value that cannot be compressed. Another value never changes."""
+    calendar, points = Calendar(fixture), []
+    node = fixture.archiving("--archive-keep", f"{kept_days}d")
+    node.order("SET", "cold", os.urandom(VALUE_BYTES))
+    for step in range(days * steps_of_day):
+        calendar.advance(DAY_SECONDS // steps_of_day)
+        node.order("SET", "hot", os.urandom(VALUE_BYTES))
+        node.compact_generations()
+        points.append(fixture.archived_point(node))
+        if step % 5 == 3:
+            node.restart(node.kill if step % 2 else node.terminate).close()
+            await_archived(node)
+    calendar.advance(2 * HOUR_SECONDS)
+
+    # The oldest base is up to a day older than archive-keep, and uses files of the steps before it.
+    limit = ((kept_days + 2) * steps_of_day + 4) * VALUE_BYTES * 3 // 2
+    oldest_ms = fixture.now_ms() - (kept_days + 2) * DAY_SECONDS * 1000
+    until("old points are pruned", lambda: fixture.listing().spans[0].first_ms > oldest_ms)
+    until(f"the archive is below {limit} bytes", lambda: sum(fixture.objects().values()) < limit)
+    node.terminate()
+    node.kill()
+    first_ms = fixture.listing().spans[0].first_ms
+    restored_by(fixture.try_restore("--until", time_text(first_ms)))
+    assert first_ms <= fixture.now_ms() - kept_days * DAY_SECONDS * 1000
+    fixture.check_points(*(point for point in points if point.time_ms >= first_ms))
+    fixture.refusal("--until", time_text(points[0].time_ms))
+    return f"{len(fixture.objects())} objects with {sum(fixture.objects().values())} bytes"
+
+
+def test_days(fixture: ArchiveFixture) -> str:
+    """after twelve days with restarts the archive is bounded, and its oldest listed point restores"""
+    return pass_days(fixture, days=12, kept_days=1, steps_of_day=1)
+
+
+@long
+def test_weeks(fixture: ArchiveFixture) -> str:
+    """the same after a month, of which a week is kept"""
+    return pass_days(fixture, days=30, kept_days=7, steps_of_day=3)
+
+
+def test_what_stays(fixture: ArchiveFixture) -> None:
+    """a server that starts empty succeeds none, and prunes neither the old newest point nor foreign files"""
+    def is_pruned() -> bool:
+        calendar.advance(8 * DAY_SECONDS)
+        fixture.write(node, 1)
+        await_archived(node)
+        return not first_bases & fixture.objects().keys()
+
+    calendar = Calendar(fixture)
+    node = fixture.archiving()
+    fixture.write(node)
+    wanted, old = state_of(node), await_archived(node)
+    node.kill()
+    shutil.rmtree(node.data_log)
+    node.restart(node.kill).close()
+    new = await_archived(node)
+    first_bases = {name for name in fixture.objects() if name.startswith(f"bases/{new}")}
+    foreign = {"notes.txt", "histories/notes.txt", f"histories/{new}.1.bak", "bases/1.2.3", "data/mine/stream-1.zst",
+               f"data/{new}/notes.txt", f"data/{new}/stream-1.zst.bak", f"copy/data/{new}/stream-1.zst"}
+    for path in (fixture.url / name for name in foreign):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(b"not the archive's")
+    node.restart(node.terminate).close()
+    until("the first base of the new server is pruned", is_pruned)
+    node.terminate()
+    node.kill()
+    assert first_bases and foreign <= fixture.objects().keys()
+    assert old not in [span.parent for span in fixture.listing().spans]
+    fixture.check(wanted, "--history", old)

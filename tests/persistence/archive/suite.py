@@ -1,0 +1,28 @@
+"""The archive in a directory, and restores from it, beside writes, restarts, failovers, damage and outages.
+
+tests/persistence/archive/README.md says which file covers what.
+"""
+import functools
+
+from tests.harness import Runner, Suite
+from tests.harness.runner import named, positive, tests_in, with_seeds
+
+from . import damage, features, formats, masters, outages, points, random_times, retention
+from .fixture import ArchiveFixture
+
+RANDOM = [random_times.restarts, random_times.failovers]
+SCENARIOS = named(RANDOM) | tests_in(random_times, points, masters, damage, outages, features, retention, formats)
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 1 --samples 3", seconds=25)
+
+
+def main() -> int:
+    runner = Runner(SUITE)
+    runner.add_argument("--rounds", type=positive, default=4, help="of restarts and of failovers; default: %(default)s")
+    runner.add_argument("--seed", type=int, default=1, help="of the first round; default: %(default)s")
+    runner.add_argument("--samples", type=positive, default=25,
+                        help="restores to random times in each round; default: %(default)s")
+    given = runner.parse()
+    cases = runner.cases(functools.partial(ArchiveFixture, samples=given.samples))
+    for scenario in RANDOM:
+        cases = with_seeds(cases, scenario, range(given.seed, given.seed + given.rounds))
+    return runner.run(cases)
