@@ -71,7 +71,7 @@ ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its featu
 
 OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised) "$(VERSION)"
 
-SUITES = applications archive backups chart cluster compaction compression crash failover follow maps mixed replicas search stores tier tls
+SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mixed replicas search stores tier tls
 
 .PHONY: help run test program dev old-binary upgrades build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
   asan ubsan tsan asan-integration tsan-integration asan-build ubsan-build tsan-build \
@@ -241,6 +241,7 @@ fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in bu
 applications:   ## client libraries and job queues through the failovers of a group; APPLICATIONS=--help
 archive:        ## 200 restores to random times, damaged objects, outages and a month of pruning; ARCHIVE="--rounds 20 --seed 7"
 backups:        ## backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"
+buckets:        ## the archive with rclone and SeaweedFS, behind a proxy with faults, and with a hung child; BUCKETS=--help
 chart:          ## the Helm chart with a real API server, and its pods as processes that are killed, upgraded and scaled; CHART=--help
 cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
 compaction:     ## compactions beside writes, kills, power cuts, faults and the other features; COMPACTION="--rounds 500 --seed 7"
