@@ -14,8 +14,9 @@ from .fixture import ArchiveFixture
 
 def test_log_off_and_on(fixture: ArchiveFixture) -> None:
     """the time without appendonly is a failure in INFO, and a gap in the list"""
-    node = fixture.archiving()
+    node = fixture.archiving("--appendfsync", "no")
     before = fixture.archived_point(node)
+    fixture.write(node)
     node.order("CONFIG", "SET", "appendonly", "no")
     fixture.write(node)
     missed = fixture.point(node)
@@ -35,7 +36,7 @@ def test_other_directory(fixture: ArchiveFixture) -> None:
     moving = fixture.point(node)
     fixture.check_points(before, fixture.archived_point(node))
     fixture.check_unless_in_gap(moving)
-    until("the old directory has no links", lambda: not any(node.data_log.glob("archive/*")))
+    until("the old directory has no links", lambda: not any(node.data_log.glob("archive/[0-9]*")))
 
 
 def test_map_gets_persistence(fixture: ArchiveFixture) -> None:

@@ -3,10 +3,11 @@ import contextlib
 from pathlib import Path
 
 from tests.harness import HOST, programs, until, within
-from tests.harness.archive import await_archive, await_archived, restore, restored_by, time_text
+from tests.harness.archive import (archive_info, await_archive, await_archived, list_archive, restore, restored_by,
+                                   time_text)
 from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Member
 from tests.harness.fixtures.log import LOGGED
-from tests.harness.fixtures.maps import NO_MAPS, check_equal
+from tests.harness.fixtures.maps import NO_MAPS, MapNode, check_equal
 from tests.harness.marks import long, sanitized
 from tests.harness.migrations import moves
 from tests.harness.requests import fill
@@ -132,6 +133,41 @@ def test_shards(fixture: ArchiveFixture) -> None:
 
 
 @long
+def test_migration_in_outage(fixture: ArchiveFixture) -> None:
+    """slots that move while the archive is away get the time of their move"""
+    fixture.flags += [*LOGGED, *fixture.archive_flags]
+    source, target = fixture.cluster([NO_MAPS, NO_MAPS])
+    fill(fixture.connect(source), tag_of(5), 50)
+    await_archived(target)
+    with fixture.away():
+        target.order("SET", tag_of(9000), 1)
+        until("a transfer has failed", lambda: "cannot write" in archive_info(target)["error"])
+        moves.move(fixture, source, target)
+        until("the outage has lasted", lambda: int(archive_info(target)["age_seconds"]) > 2)
+        time = time_text(fixture.tick())
+    await_archived(target)
+    shard = target.text("CLUSTER", "MYSHARDID")
+    assert restored_by(fixture.try_restore("--until", time, "--shard", shard)).shard == (shard, "0-9,8192-16383")
+
+
+@long
+def test_shard_is_not_announced(fixture: ArchiveFixture) -> None:
+    """without the object that announces a shard, no other shard passes for it or for the whole cluster"""
+    fixture.flags += [*LOGGED, *fixture.archive_flags]
+    nodes = fixture.cluster([NO_MAPS, NO_MAPS])
+    shard = nodes[0].text("CLUSTER", "MYSHARDID")
+    for node in nodes:
+        await_archived(node)
+        node.kill()
+    (fixture.url / "shards" / shard).unlink()
+    listing = list_archive(fixture.binary, fixture.url)
+    assert listing.problems or len(listing.shards) == 2, listing
+    fixture.refusal()
+    run = fixture.try_restore("--shard", 0)
+    assert run.returncode != 0 or restored_by(run).shard == (shard, "0-8191"), run
+
+
+@long
 def test_shard_fails_over(fixture: ArchiveFixture) -> None:
     """a shard keeps its archive when its replica takes over"""
     fixture.flags += [*LOGGED, *fixture.archive_flags]
@@ -150,6 +186,7 @@ def test_valkey_as_replica(fixture: ArchiveFixture) -> None:
     """the record that names a history harms Valkey neither in a snapshot nor in the stream"""
     master = fixture.archiving()
     fill(client := fixture.connect(master), "before:", 50)
+    fixture.node_type = MapNode
     replica = fixture.replica(master, NO_MAPS, program=programs.valkey_server())
     history = await_archived(master)
     client.ok("CONFIG SET appendonly no", "SET unlogged 1", "CONFIG SET appendonly yes")

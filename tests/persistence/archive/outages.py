@@ -26,14 +26,7 @@ def compacted_points(fixture: ArchiveFixture, node: LogNode) -> list[Point]:
 
 def await_no_links(node: LogNode) -> None:
     await_archive(node, held_bytes="0")
-    until("no file is kept only for the archive",
-          lambda: not [path for path in node.data_log.glob("archive/*") if links_of(path) == 1])
-
-
-def links_of(path: os.PathLike[str]) -> int:
-    with contextlib.suppress(FileNotFoundError):
-        return os.stat(path).st_nlink
-    return 0
+    until("no hard link is left", lambda: not any(node.data_log.glob("archive/[0-9]*")))
 
 
 def signal_children(node: LogNode, number: int) -> None:
@@ -114,9 +107,23 @@ def test_stop_with_stopped_child(fixture: ArchiveFixture) -> None:
     fixture.check_newest(node)
 
 
+def test_unmounted(fixture: ArchiveFixture) -> None:
+    """an empty mount point is not taken for the archive"""
+    node = fixture.archiving()
+    fixture.archived_point(node)
+    (empty := fixture.volume.with_name("empty")).mkdir()
+    fixture.remount(empty)
+    fixture.write(node)
+    until("a transfer was tried", lambda: any(empty.iterdir()) or "cannot write" in archive_info(node)["error"])
+    assert not any(empty.iterdir()), "the server has written below the mount point"
+    fixture.remount(fixture.volume)
+    fixture.write(node)
+    fixture.check_newest(node)
+
+
 def test_emptied(fixture: ArchiveFixture) -> None:
     """even an idle server notices that its objects are gone, and sends everything again"""
-    node = fixture.archiving("--archive-keep", "8s")
+    node = fixture.archiving("--archive-keep", "8s")  # it looks once a second
     fixture.write(node)
     history = await_archived(node)
     fixture.url.rename(fixture.url.with_name("lost"))

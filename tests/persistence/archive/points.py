@@ -22,6 +22,7 @@ def test_before_flush(fixture: ArchiveFixture) -> None:
         wanted.append(state_of(node))
         run(fixture.connect(node), lines(f"{flush}; SET later 1"))
         node.compact()
+    node.restart(node.terminate).close()
     fixture.check_newest(node)
     flushes = fixture.listing().flushes
     assert [flush.databases for flush in flushes] == ["all databases", "database 3"]

@@ -94,3 +94,15 @@ def test_what_stays(fixture: ArchiveFixture) -> None:
     assert first_bases and foreign <= fixture.objects().keys()
     assert old not in [span.parent for span in fixture.listing().spans]
     fixture.check(wanted, "--history", old)
+
+
+@long
+def test_clock_was_ahead(fixture: ArchiveFixture) -> None:
+    """after the clock was a month ahead for a moment, later times have their own data"""
+    calendar = Calendar(fixture)
+    node = fixture.archiving()
+    for days in (30, -30):
+        calendar.advance(days * DAY_SECONDS)
+        fixture.archived_point(node)
+    calendar.advance(DAY_SECONDS)
+    fixture.check_points(fixture.archived_point(node))
