@@ -149,7 +149,8 @@ void Archiver::run() {
       health_.gaps++;
       log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
                    current->name().c_str(),
-                   written.ok() ? "the AOF is off, or must be rewritten" : written.error().c_str());
+                   written.ok() ? "the AOF is interrupted, or the clock was set back"
+                                : written.error().c_str());
     }
     if (!written.ok() && !thread_.is_stopping()) health_.fail(Health::kHistory, written.error());
     backoff_ms =

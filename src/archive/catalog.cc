@@ -86,10 +86,11 @@ const ListedHistory* Catalog::find(const std::string& name) const {
   return found == histories.end() ? nullptr : &found->second;
 }
 
+// `inherited_ms` makes this hold also if the successor's clock is behind.
 const ListedHistory* Catalog::successor_of(const History& history) const {
   for (const auto& [name, other] : histories) {
-    const bool was_over =
-        history.changed_ms <= other.since_ms || history.end_reason == EndReason::kDemoted;
+    const bool was_over = history.changed_ms <= std::max(other.since_ms, other.inherited_ms) ||
+                          history.end_reason == EndReason::kDemoted;
     if (was_over && other.is_restorable() && other.descends_from(history)) return &other;
   }
   return nullptr;

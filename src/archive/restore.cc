@@ -1,11 +1,7 @@
 #include "archive/restore.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <cstring>
 #include <filesystem>
-#include <vector>
 
 #include "archive/format/manifest_text.h"
 #include "archive/format/times.h"
@@ -34,41 +30,21 @@ Error explain_lack_of_base(Bucket& bucket, const ListedHistory& history) {
   return Error{text};
 }
 
-std::vector<fs::path> entries_of(const std::string& directory) {
-  std::vector<fs::path> entries;
-  std::error_code error;
-  for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error))
-    entries.push_back(at->path());
-  return entries;
-}
-
 // The lock keeps another restore out, so its file stays.
 void remove_unfinished(const aof::LogDirectory& directory) {
   std::error_code ignored;
-  for (const fs::path& path : entries_of(directory.path())) {
+  for (fs::directory_iterator at(directory.path(), ignored), end; at != end;
+       at.increment(ignored)) {
+    const fs::path& path = at->path();
     if (path.extension() == ".log" || path.extension() == ".kept") fs::remove(path, ignored);
   }
   aof::remove_snapshot_mark(directory.path());
-}
-
-// Root often restores for a server that runs as the owner of `dir`.
-Status give_to_owner_of(const std::string& dir, const std::string& log) {
-  struct stat about {};
-  if (geteuid() != 0 || stat(dir.c_str(), &about) != 0 || about.st_uid == 0) return Ok{};
-  std::vector<fs::path> paths = entries_of(log);
-  paths.emplace_back(log);
-  for (const fs::path& path : paths) {
-    if (lchown(path.c_str(), about.st_uid, about.st_gid) != 0)
-      return Error{"cannot change the owner of " + path.string() + ": " + strerror(errno)};
-  }
-  return Ok{};
 }
 
 // L8
 Status put_in_place(const aof::LogDirectory& built, const RestoreRequest& request,
                     const Restored& restored) {
   Status done = aof::add_snapshot_mark(built.path());
-  if (done.ok()) done = give_to_owner_of(request.dir, built.path());
   if (done.ok() && request.prepare) done = request.prepare(restored);
   if (!done.ok()) return done;
   const std::string log = request.dir + "/log";

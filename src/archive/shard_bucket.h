@@ -4,6 +4,7 @@
 #include <string>
 
 #include "archive/bucket.h"
+#include "archive/format/manifest_text.h"
 #include "archive/format/names.h"
 
 namespace cobnut::archive {
@@ -11,7 +12,15 @@ namespace cobnut::archive {
 class ShardBucket final : public Bucket {
  public:
   ShardBucket(Bucket& whole, const std::string& shard)
-      : whole_(whole), prefix_(shard_prefix(shard)) {}
+      : whole_(whole), shard_(shard), prefix_(shard_prefix(shard)) {}
+
+  // Lets readers find the shard without a listing of the whole bucket.
+  Status announce() {
+    const std::string name = kShardsPrefix + shard_;
+    if (shard_.empty()) return Ok{};
+    if (auto object = whole_.get(name); object.ok() && *object) return Ok{};
+    return whole_.put(name, ManifestText(name).finish());
+  }
 
   Status put(const std::string& name, Bytes content) override {
     return whole_.put(prefix_ + name, content);
@@ -29,7 +38,7 @@ class ShardBucket final : public Bucket {
 
  private:
   Bucket& whole_;
-  const std::string prefix_;
+  const std::string shard_, prefix_;
 };
 
 }  // namespace cobnut::archive

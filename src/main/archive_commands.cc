@@ -1,13 +1,19 @@
 #include "main/archive_commands.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
+#include <vector>
 
 #include "archive/format/times.h"
 #include "archive/reader/listing.h"
 #include "archive/restore.h"
 #include "base/random.h"
 #include "main/restored_node.h"
+#include "persist/aof/files/log_backup.h"
 
 namespace cobnut {
 namespace {
@@ -25,6 +31,24 @@ Status check_has_no_data(const std::filesystem::path& dir, const Options& option
       return Error{(dir / name).string() +
                    " has data: stop its server and move it away, or choose another --dir"};
     }
+  }
+  return Ok{};
+}
+
+// Root often restores for a server that runs as the owner of `dir`.
+Status give_to_owner_of(const std::filesystem::path& dir, const Options& options) {
+  struct stat about {};
+  if (geteuid() != 0 || stat(dir.c_str(), &about) != 0 || about.st_uid == 0) return Ok{};
+  const std::string nodes = dir / options.cluster_config_file;
+  std::vector<std::string> paths = {nodes, nodes + ".lock"};
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(dir / aof::kRestoringName, error), end; at != end;
+       at.increment(error))
+    paths.push_back(at->path());
+  paths.push_back(dir / aof::kRestoringName);
+  for (const std::string& path : paths) {
+    if (lchown(path.c_str(), about.st_uid, about.st_gid) != 0 && errno != ENOENT)
+      return Error{"cannot change the owner of " + path + ": " + strerror(errno)};
   }
   return Ok{};
 }
@@ -55,7 +79,8 @@ int run_restore(const CommandLine& line) {
   if (const Status is_free = check_has_no_data(dir, options); !is_free.ok())
     return fail_with_archive("restore", options, is_free.error());
   const auto prepare = [&](const archive::Restored& found) {
-    return prepare_restored_node(options, dir, found);
+    const Status prepared = prepare_restored_node(options, dir, found);
+    return prepared.ok() ? give_to_owner_of(dir, options) : prepared;
   };
   const archive::RestoreRequest request{dir, line.until, line.history, line.shard, prepare};
   auto restored = archive::restore(*archive::open_bucket(options), request, stderr);
@@ -73,11 +98,14 @@ Status try_archive(const Options& options) {
   if (options.archive_url.empty()) return Ok{};
   const std::unique_ptr<archive::Bucket> bucket = archive::open_bucket(options);
   const std::string directory = "checks/", name = directory + random_hex(16);
+  const char* const url = options.archive_url.c_str();
+  const bool makes_directory = url[0] == '/' && access(url, F_OK) != 0;
   Status tried = bucket->put(name, name);
   if (tried.ok()) {
     const Status read = read_and_list(*bucket, directory, name), removed = bucket->remove(name);
     tried = read.ok() ? removed : read;
   }
+  if (makes_directory) rmdir(url);  // The server may run as another user.
   return tried.ok() ? tried : Error{"archive-url " + options.archive_url + ": " + tried.error()};
 }
 

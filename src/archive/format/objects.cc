@@ -126,7 +126,8 @@ std::string encode_history(const VersionId& id, const History& history) {
   ManifestText text(id.name());
   text.add("server", history.server, history.keep_ms);
   for (const std::string& ancestor : history.ancestors) text.add("ancestor", ancestor);
-  if (!history.parent.empty()) text.add("parent", history.parent, history.leaves_ms);
+  if (!history.parent.empty())
+    text.add("parent", history.parent, history.leaves_ms, history.inherited_ms);
   text.add("span", history.since_ms, history.changed_ms, history.until_ms);
   text.add("ending", static_cast<int>(history.end_reason));
   text.add("base", history.newest_base.number, history.newest_base.time_ms);
@@ -146,7 +147,7 @@ Result<History> decode_history(const VersionId& id, Bytes object) {
     line.read("server", history.server, history.keep_ms);
     if (std::string name; line.read("ancestor", name) && line.require(is_history_name(name)))
       history.ancestors.push_back(name);
-    if (line.read("parent", history.parent, history.leaves_ms))
+    if (line.read("parent", history.parent, history.leaves_ms, history.inherited_ms))
       line.require(is_history_name(history.parent));
     line.read("span", history.since_ms, history.changed_ms, history.until_ms);
     if (uint8_t end_reason = 0; line.read("ending", end_reason))

@@ -1,9 +1,11 @@
 #include "archive/reader/choice.h"
 
 #include <algorithm>
+#include <bitset>
 #include <cstdlib>
 
 #include "archive/format/times.h"
+#include "base/hash.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -71,6 +73,15 @@ bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t tim
 
 // ---- the wish
 
+void add_slots(const std::string& text, std::bitset<kSlots>& slots) {
+  char* end = nullptr;
+  for (const char* at = text.c_str(); *at != '\0'; at = *end == '\0' ? end : end + 1) {
+    const size_t first = strtoul(at, &end, 10);
+    const size_t last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
+    for (size_t slot = first; slot <= last && slot < kSlots; slot++) slots.set(slot);
+  }
+}
+
 Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice& choice) {
   if (until.empty()) return Ok{};
   if (!until.starts_with(kBeforeFlush)) {
@@ -94,9 +105,12 @@ Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice&
 
 Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int64_t time_ms) {
   for (const auto& [shard, catalog] : catalogs) {
-    if (wish.shard.empty() && (catalogs.size() == 1 || catalog.find(wish.history))) return shard;
+    if (wish.shard.empty() && catalog.find(wish.history) != nullptr) return shard;
   }
   if (catalogs.contains(wish.shard)) return wish.shard;
+  if (const Status whole = check_all_slots(catalogs); !whole.ok())
+    return Error{whole.error() + ". So --shard needs an id"};
+  if (wish.shard.empty() && catalogs.size() == 1) return catalogs.begin()->first;
   const std::vector<ShardSlots> shards = shards_at(catalogs, time_ms);
   if (shards.empty()) return Error{"--shard: this is not the archive of a cluster"};
   std::string text = wish.shard.empty() ? "this is the archive of a cluster. Choose a shard:"
@@ -159,6 +173,19 @@ std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
     return std::tuple(shard.slots.empty(), strtoul(shard.slots.c_str(), nullptr, 10), shard.id);
   });
   return shards;
+}
+
+Status check_all_slots(const Catalogs& catalogs) {
+  std::bitset<kSlots> slots;
+  for (const auto& [shard, catalog] : catalogs) {
+    for (const auto& [name, history] : catalog.histories) {
+      for (const SlotChange& change : history.slot_changes) add_slots(change.slots, slots);
+    }
+  }
+  if (slots.none() || slots.all()) return Ok{};
+  return Error{
+      std::to_string(kSlots - slots.count()) +
+      " slots are in no shard: a master has not archived yet, or its object in shards/ is missing"};
 }
 
 // For the other shards of a cluster, the point before a flush is the millisecond before it.

@@ -22,6 +22,9 @@ struct ShardSlots {
 // The shards in the order of their first slots at that time. Those without slots come last.
 std::vector<ShardSlots> shards_at(const std::map<std::string, Catalog>& catalogs, int64_t time_ms);
 
+// An error: some slot has never belonged to any of these shards, so one may be missing.
+Status check_all_slots(const std::map<std::string, Catalog>& catalogs);
+
 struct Choice {
   std::string shard;
   const ListedHistory* history = nullptr;

@@ -83,6 +83,8 @@ Result<Listing> list_once(Bucket& bucket) {
   std::vector<ShardSlots> shards = shards_at(*catalogs, kNewestMs);
   if (catalogs->contains("")) shards.emplace(shards.begin());
   Listing listing;
+  if (const Status whole = check_all_slots(*catalogs); !whole.ok())
+    listing = {"problem  " + whole.error() + "\n", true};
   size_t index = 0;
   for (const auto& [id, slots] : shards) {
     if (!id.empty()) {

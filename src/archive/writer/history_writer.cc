@@ -12,23 +12,12 @@ namespace cobnut::archive {
 namespace {
 
 constexpr int64_t kRoundMs = 100, kSoonMs = 5;
+constexpr int64_t kClockBackMostMs = 1000;
 constexpr int64_t kSaveSentEveryMs = 10'000;
 constexpr uint64_t kBaseAfterLeastBytes = 1 << 20;
 // A quiet server fills a file with thousands of pieces. A base sends such a file again, whole, so
 // that a restore needs few requests.
 constexpr uint64_t kSmallPiecesMax = 64;
-
-// At its limit, the list loses the state that has lasted shortest.
-void add_slot_change(std::vector<SlotChange>& changes, SlotChange change) {
-  changes.push_back(std::move(change));
-  if (changes.size() <= History::kSlotChangesMax) return;
-  const auto duration = [](auto at) { return at[1].time_ms - at[0].time_ms; };
-  auto shortest = changes.begin() + 1;
-  for (auto at = shortest; at + 1 != changes.end(); ++at) {
-    if (duration(at) < duration(shortest)) shortest = at;
-  }
-  changes.erase(shortest);
-}
 
 }  // namespace
 
@@ -36,7 +25,6 @@ HistoryWriter::HistoryWriter(Term& term, Bucket& bucket, Health& health, const S
                              const Uploader::Pause& pause)
     : term_(term),
       tail_(term.tail()),
-      whole_bucket_(bucket),
       bucket_(bucket, term.shard()),
       health_(health),
       schedule_(schedule),
@@ -82,11 +70,7 @@ Status HistoryWriter::begin_history() {
   history_.since_ms = history_.changed_ms = history_.until_ms = next_cut_->time_ms;
   history_.end = next_cut_->end.offset;
   Status done = await_sync(next_cut_->end);
-  if (done.ok() && !term_.shard().empty()) {
-    history_.slot_changes = {{history_.since_ms, sent_.slots}};
-    const std::string name = kShardsPrefix + term_.shard();
-    done = uploader_.retry([&] { return whole_bucket_.put(name, ManifestText(name).finish()); });
-  }
+  if (done.ok()) done = uploader_.retry([this] { return bucket_.announce(); });
   if (done.ok()) done = put_manifest();
   if (!done.ok()) return done;
 
@@ -105,7 +89,11 @@ Status HistoryWriter::begin_history() {
 }
 
 Status HistoryWriter::send_rounds() {
-  for (;;) {
+  for (int64_t latest_ms = 0;;) {
+    // A restore stops at the first frame that is too late, so it would miss all after such a step.
+    const int64_t now_ms = wall_clock_ms();
+    latest_ms = std::max({latest_ms, now_ms, history_.changed_ms});
+    if (now_ms < latest_ms - kClockBackMostMs) term_.end(EndReason::kBroken);
     const Term::State state = term_.update();
     const bool is_open = state.end_reason == EndReason::kOpen,
                has_base = history_.newest_base.number != 0;
@@ -126,13 +114,18 @@ Status HistoryWriter::send_rounds() {
 
 // ---- the stream
 
+bool HistoryWriter::is_manifest_due(const Term::Point& point) const {
+  const int64_t last_ms = sent_.time.clock_ms;
+  const bool is_time =
+      last_ms == 0 || monotonic_clock_ms() - last_ms >= schedule_.interval_ms.load();
+  return (is_time && point.end.changed > sent_.end.changed) || point.slots != sent_.slots;
+}
+
 // A complete file goes at once, so that little is left when the interval is over.
 bool HistoryWriter::is_stream_due(const Term::State& state) const {
   const Term::Point& now = state.acknowledged;
   if (state.end_reason != EndReason::kOpen) return now.end.offset != history_.end;
-  const bool is_time = monotonic_clock_ms() - sent_.time.clock_ms >= schedule_.interval_ms.load();
-  return (now.end.changed > sent_.end.changed && (is_time || sent_.time.clock_ms == 0)) ||
-         now.end.offset.file > history_.end.file || now.slots != sent_.slots;
+  return is_manifest_due(now) || now.end.offset.file > history_.end.file;
 }
 
 // The stream stops at each cut, so that a piece ends there. A cut that has not come yet lies after
@@ -181,7 +174,8 @@ Status HistoryWriter::advance_stream() {
   }
   if (at != to) return Ok{};
   if (next_cut_ && next_cut_->end.offset == at) begin_base();
-  return publish(*std::exchange(goal_, std::nullopt));
+  const Term::Point reached = *std::exchange(goal_, std::nullopt);
+  return is_manifest_due(reached) ? publish(reached) : Ok{};
 }
 
 void HistoryWriter::note_frames(const FileScanner::Frames& frames) {
@@ -196,10 +190,10 @@ void HistoryWriter::note_frames(const FileScanner::Frames& frames) {
 
 // REQUIRES: the stream is sent up to `point`.
 Status HistoryWriter::publish(const Term::Point& point) {
-  history_.until_ms = std::max({history_.until_ms, history_.changed_ms, point.time.unix_ms});
-  if (point.slots != sent_.slots)
-    add_slot_change(history_.slot_changes, {point.time.unix_ms, point.slots});
+  history_.until_ms =
+      std::max({history_.until_ms, history_.changed_ms, base_id_.time_ms, point.time.unix_ms});
   sent_ = point;
+  if (Status found = check_last_manifest(); !found.ok()) return found;
   if (Status put = put_manifest(); !put.ok()) return put;
   if (const int64_t now_ms = monotonic_clock_ms(); now_ms - saved_ms_ >= kSaveSentEveryMs) {
     saved_ms_ = now_ms;
@@ -209,7 +203,20 @@ Status HistoryWriter::publish(const Term::Point& point) {
   return Ok{};
 }
 
+// The archive may have been emptied, or its volume may have been unmounted.
+Status HistoryWriter::check_last_manifest() {
+  const std::string name = VersionId{history_.name, version_}.name();
+  bool exists = false;
+  Status read = uploader_.retry([&]() -> Status {
+    auto object = bucket_.get(name);
+    if (!object.ok()) return Error{object.error()};
+    return exists = object->has_value(), Ok{};
+  });
+  return !read.ok() || exists ? read : missing(name);
+}
+
 Status HistoryWriter::put_manifest() {
+  history_.slot_changes = term_.slot_changes();
   history_.keep_ms = schedule_.keep_ms.load();
   const VersionId id{history_.name, ++version_};
   Status put = uploader_.put(id.name(), encode_history(id, history_));

@@ -31,12 +31,14 @@ class HistoryWriter {
   Status begin_history();
   Status send_rounds();
 
+  bool is_manifest_due(const Term::Point& point) const;
   bool is_stream_due(const Term::State& state) const;
   Status choose_goal(const Term::State& state);
   Status advance_stream();
   Status await_sync(const aof::LogEnd& end);
   void note_frames(const FileScanner::Frames& frames);
   Status publish(const Term::Point& point);
+  Status check_last_manifest();
   Status put_manifest();
 
   bool is_base_due() const;
@@ -48,7 +50,6 @@ class HistoryWriter {
   FileScanner scanner_;
   Term& term_;
   aof::LogTail& tail_;
-  Bucket& whole_bucket_;
   ShardBucket bucket_;
   Health& health_;
   const Schedule& schedule_;
@@ -60,7 +61,7 @@ class HistoryWriter {
   int64_t saved_ms_ = 0;  // monotonic: the last save_sent_files()
 
   Upload stream_;
-  Term::Point sent_;
+  Term::Point sent_;                 // as the manifest has it
   std::optional<Term::Point> goal_;  // to which the stream is being sent
   ArchivedFiles streamed_;           // since the last cut
 

@@ -45,6 +45,7 @@ void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cu
     const ListedHistory* const parent = catalog.find(name);
     if (parent == nullptr || !parent->is_restorable()) continue;
     history.parent = name;
+    history.inherited_ms = std::max(parent->changed_ms, parent->inherited_ms);
     history.leaves_ms = std::min(first_change_after(*parent, cut, tail), cut.time_ms);
     return;
   }

@@ -8,7 +8,7 @@
 
 namespace cobnut::archive {
 
-// Sets history.parent and history.leaves_ms. `cut` is the first of the history.
+// Sets what the history says of its parent. `cut` is the first of the history.
 void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cut,
                  aof::LogTail& tail);
 

@@ -34,7 +34,9 @@ void Pruner::run() {
     const int64_t now_ms = wall_clock_ms(), keep_ms = schedule_.keep_ms.load();
     const int64_t pause_ms = std::clamp(keep_ms / kPassesPerKeep, kLeastMs, retry_ms);
     if (!term_.archived() || std::abs(now_ms - last_ms) < pause_ms) continue;
-    Result<Pruned> pruned = prune(bucket, term_.name(), now_ms, keep_ms);
+    const Status announced = bucket.announce();
+    Result<Pruned> pruned =
+        announced.ok() ? prune(bucket, term_.name(), now_ms, keep_ms) : Error{announced.error()};
     if (thread_.is_stopping()) return;
     last_ms = now_ms;
     if (!pruned.ok()) {

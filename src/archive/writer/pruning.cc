@@ -48,9 +48,16 @@ struct PrunePlan {
         manifests.push_back(VersionId{history.name, number}.name());
     }
     if (goes) return Ok{};
-    Result<Base> base = oldest == nullptr ? Base() : read_base(bucket, *oldest);
-    if (!base.ok()) return Error{base.error()};
-    keep_from(history.name, *base);
+    // A base that is lost needs nothing, so the next one decides.
+    for (auto id = oldest ? history.bases.find(*oldest) : history.bases.end();
+         id != history.bases.end(); ++id) {
+      auto object = bucket.get(id->name());
+      if (!object.ok()) return Error{object.error()};
+      Result<Base> base = decode_base(id->name(), object->value_or(""));
+      if (base.ok()) return keep_from(history.name, *base), Ok{};
+      if (!history.is_readable) return Error{base.error()};  // It may have a newer format.
+    }
+    keep_from(history.name, {});
     return Ok{};
   }
 

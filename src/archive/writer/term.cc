@@ -26,6 +26,18 @@ std::string slots_of(const Server& server) {
   return text;
 }
 
+// At its limit, the list loses the state that has lasted shortest.
+void add_slot_change(std::vector<SlotChange>& changes, SlotChange change) {
+  changes.push_back(std::move(change));
+  if (changes.size() <= History::kSlotChangesMax) return;
+  const auto duration = [](auto at) { return at[1].time_ms - at[0].time_ms; };
+  auto shortest = changes.begin() + 1;
+  for (auto at = shortest; at + 1 != changes.end(); ++at) {
+    if (duration(at) < duration(shortest)) shortest = at;
+  }
+  changes.erase(shortest);
+}
+
 }  // namespace
 
 bool leads(const Server& server) {
@@ -83,6 +95,8 @@ void Term::advance() {
     state_.end_reason = EndReason::kBroken;
     return tail_->note_break();
   }
+  if (slot_changes_.empty() ? !shard_.empty() : slot_changes_.back().slots != now.slots)
+    add_slot_change(slot_changes_, {time.unix_ms, now.slots});
   if (tail_->is_broken()) {
     state_.end_reason = EndReason::kBroken;
     now = {tail_->written(), waiting_.time, waiting_.slots};
@@ -99,6 +113,11 @@ void Term::advance() {
 std::vector<std::string> Term::ancestors() const {
   const MutexLock lock(mutex_);
   return ancestors_;
+}
+
+std::vector<SlotChange> Term::slot_changes() const {
+  const MutexLock lock(mutex_);
+  return slot_changes_;
 }
 
 void Term::ask_for_cut() { log_.cut(tail_); }

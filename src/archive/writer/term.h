@@ -51,6 +51,7 @@ class Term {
   const std::string& name() const { return name_; }
   const std::string& shard() const { return shard_; }
   std::vector<std::string> ancestors() const;  // REQUIRES: there was a cut
+  std::vector<SlotChange> slot_changes() const;
   aof::LogTail& tail() { return *tail_; }
   void ask_for_cut();
   void ask_for_rewrite();
@@ -71,6 +72,7 @@ class Term {
 
   mutable Mutex mutex_;
   std::vector<std::string> ancestors_ GUARDED_BY(mutex_);
+  std::vector<SlotChange> slot_changes_ GUARDED_BY(mutex_);
   State state_ GUARDED_BY(mutex_);
   Point waiting_ GUARDED_BY(mutex_);  // for the synchronous replicas
   std::optional<Point> archived_ GUARDED_BY(mutex_);

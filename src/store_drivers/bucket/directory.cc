@@ -61,7 +61,8 @@ class DirectoryBackend final : public Backend {
   explicit DirectoryBackend(std::string root) : root_(std::move(root)) {}
 
   Status put(const std::string& name, Bytes content) override {
-    if (Status made = make_root(); !made) return made;
+    if (Status found = had_root_ ? find_root() : make_root(); !found) return found;
+    had_root_ = true;
     remove_stale_temporaries();
     const std::string temporary = path_of(kTemporaryPrefix + random_hex(16));
     int error = write_synced_file(temporary, content);
@@ -148,7 +149,8 @@ class DirectoryBackend final : public Backend {
   }
 
   const std::string root_;
-  int64_t swept_s_ = 0;  // Unix time
+  bool had_root_ = false;  // If it vanishes then, its volume may have been unmounted.
+  int64_t swept_s_ = 0;    // Unix time
 };
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/disk_reserve.h"
 #include "persist/aof/files/log_files.h"
 
 namespace cobnut::aof {
@@ -143,9 +143,10 @@ void LogTail::need_nothing() {
 void LogTail::keep_reserve(uint64_t min_free_bytes) {
   if (held_bytes() == 0) return;
   const uint64_t margin = std::max(std::min(held_bytes(), min_free_bytes), kLinkMarginLeastBytes);
-  struct statvfs disk {};
-  if (statvfs(directory().c_str(), &disk) == 0 &&
-      uint64_t{disk.f_bavail} * disk.f_frsize < min_free_bytes + margin) {
+  const int opened = ::open(directory().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const uint64_t free_bytes = free_disk_of(opened);
+  if (opened >= 0) close(opened);
+  if (free_bytes < min_free_bytes + margin) {
     const MutexLock lock(mutex_);
     loss_ = "the files that wait for the archive have reached the reserve of the disk";
     need_nothing();
