@@ -77,6 +77,7 @@ class DirectoryBackend final : public Backend {
 
   Result<std::optional<std::string>> get(const std::string& name) override {
     std::string content;
+    content.reserve(kBucketObjectBytesMax);  // the allocator would keep a freed buffer of each size
     const int error = read_whole_file(path_of(name), kBucketObjectBytesMax, content);
     if (error == 0) return std::optional(std::move(content));
     if (error != ENOENT) return path_error(root_, error);

@@ -120,6 +120,8 @@ Error serve_archive(int socket) {
   watcher->detach();
   ArchiveSession session(socket);
   for (BucketMessage request;;) {
+    // The allocator would keep a freed buffer of each size. Unused pages cost nothing.
+    request.content.reserve(kBucketObjectBytesMax);
     const int error = receive_bucket_message(socket, request);
     if (error == EPIPE) _exit(0);
     if (error != 0) return Error{std::string("cannot read a request: ") + strerror(error)};

@@ -4,13 +4,13 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
-import re
 import signal
 import subprocess
 import tempfile
 from collections.abc import Mapping
 
 from tests.harness import WAIT_SECONDS, Fixture, Server, until
+from tests.harness.archive import Listing, await_archived
 from tests.harness.marks import long, sanitized
 from tests.harness.s3 import BUCKET, KEY_ID, KEYS, SECRET, start_rclone, start_seaweedfs
 from tests.harness.s3_mocks import FaultyProxy, MockIssuer, MockS3
@@ -40,11 +40,6 @@ def write_some(server: Server) -> None:
 def contents(server: Server) -> dict[bytes, bytes]:
     keys = server.ask("KEYS", "*")
     return dict(zip(keys, server.ask("MGET", *keys)))
-
-
-def await_archived(server: Server) -> None:
-    wanted = {"archive_state": "ok", "archive_age_seconds": "0"}
-    until("the archive has every change", lambda: wanted.items() <= server.info("persistence").items())
 
 
 def await_error(server: Server, cause: str) -> None:
@@ -84,9 +79,8 @@ def check_behind_proxy(fixture: Fixture, port: int, starts: int) -> str:
                 write_some(server)
             assert server.info("persistence")["archive_age_seconds"] != "0"
             proxy.gate.set()
-            await_archived(server)
-            expected[server.info("persistence")["archive_history"]] = contents(server)
-    spans = re.findall(r"(?m)^span .* history (\S+)", command(fixture, "--list-archive", URL, *endpoint))
+            expected[await_archived(server)] = contents(server)
+    spans = [span.history for span in Listing(command(fixture, "--list-archive", URL, *endpoint)).spans]
     assert sorted(spans) == sorted(expected)
     for history in spans:
         folder = tempfile.mkdtemp(dir=fixture.folder)

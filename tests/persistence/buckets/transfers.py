@@ -168,8 +168,8 @@ def test_memory(fixture: Fixture) -> str:
     s3.script = [listing({f"a/{page}/{key:0100}": 1 for key in range(1000)}, str(page or "")) for page in range(500)]
     s3.script.reverse()
     assert len(child.sizes("a/")) == 500_000
-    for megabytes in (3, 5, 7, 9, 16, 16):
-        check_contract(child, 1, megabytes << 20)
+    for step in range(1, 33):
+        check_contract(child, 1, OBJECT_BYTES_MAX * step // 32)
     status = pathlib.Path(f"/proc/{child.process.pid}/status").read_text(encoding="ascii")
     peak = int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) << 10
     assert peak < 40e6 or programs.sanitizer(fixture.binary), peak
