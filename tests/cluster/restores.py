@@ -46,8 +46,11 @@ def restore_all(cluster: Cluster, *flags: str) -> list[Node]:
         node = Node(cluster.binary, cluster.flags_of(name, cluster.binary, port), name=name, parent=cluster.folder,
                     port=port)
         archive.restore(cluster.binary, url_of(cluster), node.folder, "--shard", shard, *flags)
-        cluster.nodes.append(node)
-    return [cluster.add(node) for node in cluster.present()]
+        cluster.nodes.append(cluster.adopt(node))
+    for node in cluster.present():
+        node.start()
+        node.connect().close()
+    return cluster.present()
 
 
 def join_and_check(cluster: Cluster, masters: list[Node]) -> None:
