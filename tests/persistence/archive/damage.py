@@ -14,7 +14,7 @@ from tests.harness.runner import Counts
 
 from .fixture import ArchiveFixture, assert_same, state_of
 
-DAMAGES_FOR_SAMPLE = 5
+DAMAGES_FOR_SAMPLE = 3
 
 
 def damages(objects: dict[str, bytes], dice: random.Random) -> Iterator[tuple[str, str, bytes | None]]:

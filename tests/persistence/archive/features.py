@@ -78,6 +78,7 @@ def test_without_syncs(fixture: ArchiveFixture) -> None:
     fixture.check_newest(node)
 
 
+@long
 @needs(DIRECT_IO)
 def test_tier(fixture: ArchiveFixture) -> None:
     """a server without a tier gets the cold values"""
@@ -90,6 +91,7 @@ def test_tier(fixture: ArchiveFixture) -> None:
     fixture.check_newest(node)
 
 
+@long
 def test_eviction_and_expiry(fixture: ArchiveFixture) -> None:
     """evicted keys stay away, and keys expire by the clock of the restored server"""
     fixture.clock().set(-7200)

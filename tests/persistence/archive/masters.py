@@ -58,12 +58,8 @@ def set_timeout(member: Member, milliseconds: int) -> None:
     until(f"{member.name} has the timeout", is_set)
 
 
-def test_deposed_master(fixture: ArchiveFixture) -> None:
-    """a write that its master has logged but never acknowledged is in no history"""
-    group = fixture.group()
-    old, replicas = group.master(), group.replicas()
-    fixture.write(old)
-    wanted, history = state_of(old), await_archived(old)
+def write_unacknowledged(fixture: ArchiveFixture, old: Member, replicas: list[Member]) -> None:
+    """The replicas stay paused."""
     admin, writer = fixture.connect(old), fixture.connect(old)
     for replica in replicas:
         replica.pause()
@@ -73,6 +69,27 @@ def test_deposed_master(fixture: ArchiveFixture) -> None:
     until("the write is in the log",
           lambda: any(b"never-acknowledged" in path.read_bytes() for path in Path(old.folder).glob("log/*.log")))
     assert not within(QUIET_SECONDS, writer.has_input)
+
+
+def test_unacknowledged_write(fixture: ArchiveFixture) -> None:
+    """a write is archived only when the synchronous replicas have it"""
+    group = fixture.group()
+    master, replicas = group.master(), group.replicas()
+    wanted = state_of(master)
+    write_unacknowledged(fixture, master, replicas)
+    fixture.check(wanted)
+    for member in group.members:
+        member.kill()
+
+
+@long
+def test_deposed_master(fixture: ArchiveFixture) -> None:
+    """a write that its master has logged but never acknowledged is in no history"""
+    group = fixture.group()
+    old, replicas = group.master(), group.replicas()
+    fixture.write(old)
+    wanted, history = state_of(old), await_archived(old)
+    write_unacknowledged(fixture, old, replicas)
     old.pause()
     for replica in replicas:
         replica.resume()

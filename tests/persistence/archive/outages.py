@@ -2,7 +2,6 @@
 import contextlib
 import os
 import signal
-from collections.abc import Iterator
 
 from tests.harness import until
 from tests.harness.archive import archive_info, await_archive, await_archived
@@ -29,19 +28,11 @@ def await_no_links(node: LogNode) -> None:
     until("no hard link is left", lambda: not any(node.data_log.glob("archive/[0-9]*")))
 
 
-def signal_children(node: LogNode, number: int) -> None:
-    for pid in node.children():
+def send_signal(pids: list[int], number: int) -> None:
+    assert pids
+    for pid in pids:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, number)
-
-
-@contextlib.contextmanager
-def stopped_children(node: LogNode) -> Iterator[None]:
-    signal_children(node, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        signal_children(node, signal.SIGCONT)
 
 
 def test_away(fixture: ArchiveFixture) -> None:
@@ -90,9 +81,11 @@ def test_away_at_start_and_stop(fixture: ArchiveFixture) -> None:
 def test_child_stops_and_dies(fixture: ArchiveFixture) -> None:
     """writes and compactions do not wait for the child process, and a new one sends what is left"""
     node = fixture.archiving()
-    with stopped_children(node):
+    send_signal(children := node.children(), signal.SIGSTOP)
+    try:
         points = compacted_points(fixture, node)
-        signal_children(node, signal.SIGKILL)
+    finally:
+        send_signal(children, signal.SIGKILL)
     await_archived(node)
     fixture.check_points(*points)
 
@@ -101,9 +94,10 @@ def test_child_stops_and_dies(fixture: ArchiveFixture) -> None:
 def test_stop_with_stopped_child(fixture: ArchiveFixture) -> None:
     """a graceful stop gives up on a child that hangs"""
     node = fixture.archiving()
-    with stopped_children(node):
-        fixture.write(node)
-        node.restart(node.terminate).close()
+    send_signal(children := node.children(), signal.SIGSTOP)
+    fixture.write(node)
+    node.restart(node.terminate).close()
+    until("the children have ended", lambda: not any(os.path.exists(f"/proc/{pid}/exe") for pid in children))
     fixture.check_newest(node)
 
 
@@ -126,6 +120,8 @@ def test_emptied(fixture: ArchiveFixture) -> None:
     node = fixture.archiving("--archive-keep", "8s")  # it looks once a second
     fixture.write(node)
     history = await_archived(node)
-    fixture.url.rename(fixture.url.with_name("lost"))
+    (empty := fixture.volume.with_name("empty")).joinpath(fixture.url.name).mkdir(parents=True)
+    fixture.remount(empty)
     until("a new history has begun", lambda: await_archived(node) != history)
+    node.order("CONFIG", "SET", "archive-keep", "7d")
     fixture.check_newest(node)

@@ -92,6 +92,7 @@ def test_gap_after_kill(fixture: ArchiveFixture) -> None:
 def test_idle(fixture: ArchiveFixture) -> None:
     """an idle server sends nothing, and its idle time can be restored, also after a kill and a restart"""
     node = fixture.archiving()
+    node.set_file_bytes(8 << 20)
     fixture.archived_point(node)
     sent = archive_info(node)["sent_bytes"]
     assert not within(QUIET_SECONDS, lambda: archive_info(node)["sent_bytes"] != sent)

@@ -3,7 +3,7 @@ import os
 import shutil
 
 from tests.harness import until
-from tests.harness.archive import await_archived, restored_by, time_text
+from tests.harness.archive import await_archived, list_archive, restored_by, time_text
 from tests.harness.marks import long
 
 from .fixture import ArchiveFixture, state_of
@@ -42,7 +42,7 @@ def pass_days(fixture: ArchiveFixture, days: int, kept_days: int, steps_of_day: 
     # The oldest base is up to a day older than archive-keep, and uses files of the steps before it.
     limit = ((kept_days + 2) * steps_of_day + 4) * VALUE_BYTES * 3 // 2
     oldest_ms = fixture.now_ms() - (kept_days + 2) * DAY_SECONDS * 1000
-    until("old points are pruned", lambda: fixture.listing().spans[0].first_ms > oldest_ms)
+    until("old points are pruned", lambda: list_archive(fixture.binary, fixture.url).spans[0].first_ms > oldest_ms)
     until(f"the archive is below {limit} bytes", lambda: sum(fixture.objects().values()) < limit)
     node.terminate()
     node.kill()
@@ -70,8 +70,9 @@ def test_what_stays(fixture: ArchiveFixture) -> None:
     def is_pruned() -> bool:
         calendar.advance(8 * DAY_SECONDS)
         fixture.write(node, 1)
+        node.compact()
         await_archived(node)
-        return not first_bases & fixture.objects().keys()
+        return not first_objects & fixture.objects().keys()
 
     calendar = Calendar(fixture)
     node = fixture.archiving()
@@ -81,17 +82,18 @@ def test_what_stays(fixture: ArchiveFixture) -> None:
     shutil.rmtree(node.data_log)
     node.restart(node.kill).close()
     new = await_archived(node)
-    first_bases = {name for name in fixture.objects() if name.startswith(f"bases/{new}")}
-    foreign = {"notes.txt", "histories/notes.txt", f"histories/{new}.1.bak", "bases/1.2.3", "data/mine/stream-1.zst",
-               f"data/{new}/notes.txt", f"data/{new}/stream-1.zst.bak", f"copy/data/{new}/stream-1.zst"}
+    first_objects = {name for name in fixture.objects() if new in name}
+    piece = "stream-000000001.zst"
+    foreign = {"notes.txt", "histories/notes.txt", f"histories/{new}.1.bak", "bases/1.2.3", f"data/mine/{piece}",
+               f"data/{new}/notes.txt", f"data/{new}/{piece}.bak", f"copy/data/{new}/{piece}"}
     for path in (fixture.url / name for name in foreign):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(b"not the archive's")
     node.restart(node.terminate).close()
-    until("the first base of the new server is pruned", is_pruned)
+    until("the first history of the new server is pruned", is_pruned)
     node.terminate()
     node.kill()
-    assert first_bases and foreign <= fixture.objects().keys()
+    assert first_objects and foreign <= fixture.objects().keys()
     assert old not in [span.parent for span in fixture.listing().spans]
     fixture.check(wanted, "--history", old)
 
