@@ -7,6 +7,7 @@
 #include "archive/reader/listing.h"
 #include "archive/restore.h"
 #include "base/random.h"
+#include "main/restored_node.h"
 
 namespace cobnut {
 namespace {
@@ -28,12 +29,13 @@ Status check_has_no_data(const std::filesystem::path& dir, const Options& option
   return Ok{};
 }
 
-Status read_and_list(archive::Bucket& bucket, const std::string& folder, const std::string& name) {
+Status read_and_list(archive::Bucket& bucket, const std::string& directory,
+                     const std::string& name) {
   auto read = bucket.get(name);
   if (!read.ok()) return Error{read.error()};
   if (*read != name) return Error{"the object " + name + " does not come back as it was written"};
   bool is_listed = false;
-  Status listed = bucket.list(folder, [&](Bytes each, uint64_t) { is_listed |= each == name; });
+  Status listed = bucket.list(directory, [&](Bytes each, uint64_t) { is_listed |= each == name; });
   return !listed.ok() || is_listed ? listed : Error{"the listing lacks the new object " + name};
 }
 
@@ -52,7 +54,10 @@ int run_restore(const CommandLine& line) {
   const std::string dir = options.dir.empty() ? "." : options.dir;
   if (const Status is_free = check_has_no_data(dir, options); !is_free.ok())
     return fail_with_archive("restore", options, is_free.error());
-  const archive::RestoreRequest request{dir, line.until, line.history, line.shard};
+  const auto prepare = [&](const archive::Restored& found) {
+    return prepare_restored_node(options, dir, found);
+  };
+  const archive::RestoreRequest request{dir, line.until, line.history, line.shard, prepare};
   auto restored = archive::restore(*archive::open_bucket(options), request, stderr);
   if (!restored.ok()) return fail_with_archive("restore", options, restored.error());
   printf("restored %s of history %s into %s/log\n", archive::utc_text(restored->time_ms).c_str(),
@@ -67,10 +72,10 @@ int run_restore(const CommandLine& line) {
 Status try_archive(const Options& options) {
   if (options.archive_url.empty()) return Ok{};
   const std::unique_ptr<archive::Bucket> bucket = archive::open_bucket(options);
-  const std::string folder = "checks/", name = folder + random_hex(16);
+  const std::string directory = "checks/", name = directory + random_hex(16);
   Status tried = bucket->put(name, name);
   if (tried.ok()) {
-    const Status read = read_and_list(*bucket, folder, name), removed = bucket->remove(name);
+    const Status read = read_and_list(*bucket, directory, name), removed = bucket->remove(name);
     tried = read.ok() ? removed : read;
   }
   return tried.ok() ? tried : Error{"archive-url " + options.archive_url + ": " + tried.error()};
