@@ -7,6 +7,7 @@ import contextlib
 import hashlib
 import hmac
 import http.client
+import io
 import json
 import random
 import re
@@ -49,6 +50,7 @@ def error(status: int, code: str, more: str = "") -> Reply:
 class Handler(socketserver.StreamRequestHandler):
     disable_nagle_algorithm = True
     server: Service
+    rfile: io.BufferedReader
 
     def handle(self) -> None:
         with contextlib.suppress(OSError):
@@ -65,7 +67,7 @@ class Handler(socketserver.StreamRequestHandler):
         return Request(words[0], words[1], headers, body) if len(words) == 3 and len(body) == size else None
 
     def write(self, reply: Reply) -> bool:
-        headers = {**reply.headers, "Content-Length": len(reply.body)}
+        headers = {**reply.headers, "Content-Length": str(len(reply.body))}
         lines = [f"HTTP/1.1 {reply.status} -", *(f"{name}: {value}" for name, value in headers.items()), "", ""]
         data = "\r\n".join(lines).encode() + reply.body
         data = data[:int(len(data) * reply.share)]

@@ -47,7 +47,7 @@ class Child:
         self.log_path = f"{fixture.folder}/children.log"
         with theirs, open(self.log_path, "ab") as log:
             self.process = subprocess.Popen([pathlib.Path(fixture.binary).with_name("cobnut-store"), "bucket"],
-                                            stdin=theirs, stderr=log, cwd=fixture.folder, umask=0o022,
+                                            stdin=theirs.fileno(), stderr=log, cwd=fixture.folder, umask=0o022,
                                             env={**os.environ, **environment})
         fixture.endings.callback(self.close)
         for name, value in {"url": url, "endpoint": endpoint, "addressing": "auto", **settings}.items():

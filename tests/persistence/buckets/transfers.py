@@ -87,13 +87,16 @@ def test_addresses(fixture: Fixture) -> None:
     s3.region = "eu-west-1"
     variables = {"AWS_ENDPOINT_URL": s3.url, "AWS_REGION": s3.region, "AWS_CA_BUNDLE": authority.own.cert}
     assert Child(fixture, "", environment=KEYS | variables).sizes("") == []
-    for cause, settings in [("certificate", {}), ("must be a PEM file", {"ca_file": "absent"}),
-                            ("region eu-west-1, not in us-east-1", {"ca_file": authority.own.cert}),
-                            ("archive-region", {"region": "a:b"}), ("archive-url", {"url": "gs://a"}),
-                            ("archive-url", {"url": "s3://a:hush@b"}), ("archive-url", {"url": "s3://a/../b"}),
-                            ("archive-endpoint", {"endpoint": f"http://a:hush@{HOST}:{s3.port}"})]:
+    for cause, child in [("certificate", Child(fixture, s3.url)),
+                         ("must be a PEM file", Child(fixture, s3.url, ca_file="absent")),
+                         ("region eu-west-1, not in us-east-1", Child(fixture, s3.url, ca_file=authority.own.cert)),
+                         ("archive-region", Child(fixture, s3.url, region="a:b")),
+                         ("archive-url", Child(fixture, s3.url, "gs://a")),
+                         ("archive-url", Child(fixture, s3.url, "s3://a:hush@b")),
+                         ("archive-url", Child(fixture, s3.url, "s3://a/../b")),
+                         ("archive-endpoint", Child(fixture, f"http://a:hush@{HOST}:{s3.port}"))]:
         with failing(cause):
-            Child(fixture, **{"endpoint": s3.url, **settings}).put("a")
+            child.put("a")
 
 
 def test_retries(fixture: Fixture) -> None:
