@@ -20,7 +20,7 @@ bool awaits_failing_node(const BusContext& bus) {
 }
 
 // Tools give out slots and roles only to nodes that are ready. So a node that needs a tool for that
-// counts as ready. `is_forming`: its seeds answer, and none of them has shown slots.
+// counts as ready. `is_forming`: its seeds answer, and none of them has shown a cluster.
 NodeReadiness readiness_of(const BusContext& bus, bool is_forming) {
   const Node& myself = bus.myself();
   const bool has_seeds = !bus.settings.seeds.empty();
@@ -53,7 +53,7 @@ std::optional<AdminRequest> Scaling::take(BusContext& bus, const Input& input) {
 }
 
 NodeReadiness Scaling::readiness(const BusContext& bus) const {
-  return has_left_ ? NodeReadiness::kLeft : readiness_of(bus, search_.finds_only_empty_nodes());
+  return has_left_ ? NodeReadiness::kLeft : readiness_of(bus, search_.finds_no_cluster());
 }
 
 std::optional<AdminRequest> Scaling::receive(BusContext& bus, const input::Received& received) {

@@ -33,6 +33,13 @@ void look_up_hostnames(BusContext& bus, const std::vector<const Node*>& lost) {
   }
 }
 
+// A lone node with only some slots, such as a restored shard, still waits for a tool.
+bool shows_formed_cluster(const BusMessage& pong) {
+  const bool has_slots = pong.slots.find_first_not_of('\0') != Bytes::npos;
+  const bool lacks_slots = pong.slots.find_first_not_of('\xff') != Bytes::npos;
+  return has_slots && !(lacks_slots && pong.is_down && pong.gossip.empty());
+}
+
 }  // namespace
 
 // A node with slots is a cluster of its own. If it met another one, one of them would lose keys.
@@ -98,7 +105,7 @@ void SeedSearch::take(BusContext& bus, const input::Received& received) {
   const BusMessage& pong = *received.message;
   const NodeAddress& address = probe.mapped().address;
   has_answer_ = true;
-  has_seen_slots_ |= pong.slots.find_first_not_of('\0') != Bytes::npos;
+  has_seen_cluster_ |= shows_formed_cluster(pong);
   if (Node* node = bus.members.find(pong.sender)) {
     if (node == &bus.myself() || node->is_connected) return;
     NodeAddress moved = {.ip = pong.ip.empty() ? address.ip : std::string(pong.ip),

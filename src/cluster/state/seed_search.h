@@ -17,8 +17,8 @@ class SeedSearch {
   void tick(BusContext& bus);
   // This node joins no cluster by itself until its next start.
   void stay_alone() { may_join_ = false; }
-  // Whether probes were answered, and no answer has shown slots. So the cluster has yet to begin.
-  bool finds_only_empty_nodes() const { return has_answer_ && !has_seen_slots_; }
+  // Whether probes were answered, and no answer has shown a cluster. So it has yet to begin.
+  bool finds_no_cluster() const { return has_answer_ && !has_seen_cluster_; }
 
   // Inputs for other links than those of probes are ignored.
   void take(BusContext& bus, const input::LookedUp& found);
@@ -38,7 +38,7 @@ class SeedSearch {
   std::map<LinkId, Probe> probes_;
   int64_t round_ms_ = kNever;
   bool may_join_ = true;
-  bool has_answer_ = false, has_seen_slots_ = false;
+  bool has_answer_ = false, has_seen_cluster_ = false;
 };
 
 }  // namespace cobnut::cluster
