@@ -8,6 +8,11 @@ _cobnut_flags="
   --replicas
   --check-log
   --dump-log
+  --list-archive
+  --restore
+  --until
+  --history
+  --shard
   --print-reference-config
   --bind
   --port
@@ -141,6 +146,15 @@ _cobnut_flags="
   --aof-load-truncated
   --log-corrupt
   --min-free-disk
+  --archive-url
+  --archive-keep
+  --archive-interval
+  --archive-endpoint
+  --archive-region
+  --archive-addressing
+  --archive-credentials-file
+  --archive-instance-role
+  --archive-ca-file
   --backup-count
   --async-backup-count
   --fail-on-indeterminate
@@ -425,6 +439,8 @@ _cobnut() {
     --aof-load-truncated) words="yes no" ;;
     --log-corrupt) words="stop cut skip" ;;
     --min-free-disk) words="256mb" ;;
+    --archive-addressing) words="auto path virtual" ;;
+    --archive-instance-role) words="yes no" ;;
     --backup-count) words="0" ;;
     --async-backup-count) words="0" ;;
     --fail-on-indeterminate) words="yes no" ;;
