@@ -6,7 +6,7 @@ from tests.harness import until
 from tests.harness.archive import await_archive, await_archived, restored_by
 from tests.harness.marks import long, needs
 from tests.harness.needs import DIRECT_IO
-from tests.harness.preload import DISK_FULL, SYNCS_FAIL, WRITES_FAIL
+from tests.harness.preload import DISK_FULL, SYNCS_FAIL, SYNCS_HANG, WRITES_FAIL
 from tests.harness.requests import fill
 
 from .fixture import ArchiveFixture
@@ -41,15 +41,20 @@ def test_other_directory(fixture: ArchiveFixture) -> None:
 
 def test_map_gets_persistence(fixture: ArchiveFixture) -> None:
     """the archive has the keys of a map only while the log has them, and never some of them"""
-    node = fixture.archiving(maps={"x:*": "persistence no"})
+    disk = fixture.watched_disk()
+    node = fixture.archiving("--appendfsync", "everysec", maps={"x:*": "persistence no"})
+    node.set_file_bytes(8 << 20)
     fill(fixture.connect(node), "x:", 2000)
     node.order("SET", "durable", 1)
     await_archived(node)
     restored_by(fixture.try_restore())
     assert fixture.target.ask("KEYS", "*") == [b"durable"]
-    node.order("MAP.SET", "x:*", "persistence", "yes")
-    assert node.ask("INCR", "x:1") == 1
-    refilling = fixture.point(node)
+    with disk.failing(SYNCS_HANG) as is_hit:
+        node.order("SET", "durable", 2)
+        until("the log's thread waits for the disk", is_hit)
+        node.order("MAP.SET", "x:*", "persistence", "yes")
+        assert node.ask("INCR", "x:1") == 1
+        refilling = fixture.point(node)
     node.await_compacted()
     fixture.check_points(fixture.archived_point(node))
     fixture.check_unless_in_gap(refilling)

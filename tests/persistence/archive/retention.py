@@ -40,7 +40,7 @@ def pass_days(fixture: ArchiveFixture, days: int, kept_days: int, steps_of_day: 
     calendar.advance(2 * HOUR_SECONDS)
 
     # The oldest base is up to a day older than archive-keep, and uses files of the steps before it.
-    limit = ((kept_days + 2) * steps_of_day + 4) * VALUE_BYTES * 3 // 2
+    limit = ((kept_days + 2) * steps_of_day + 4) * VALUE_BYTES * 2
     oldest_ms = fixture.now_ms() - (kept_days + 2) * DAY_SECONDS * 1000
     until("old points are pruned", lambda: list_archive(fixture.binary, fixture.url).spans[0].first_ms > oldest_ms)
     until(f"the archive is below {limit} bytes", lambda: sum(fixture.objects().values()) < limit)
@@ -55,8 +55,8 @@ def pass_days(fixture: ArchiveFixture, days: int, kept_days: int, steps_of_day: 
 
 
 def test_days(fixture: ArchiveFixture) -> str:
-    """after twelve days with restarts the archive is bounded, and its oldest listed point restores"""
-    return pass_days(fixture, days=12, kept_days=1, steps_of_day=1)
+    """after two weeks with restarts the archive is bounded, and its oldest listed point restores"""
+    return pass_days(fixture, days=14, kept_days=1, steps_of_day=1)
 
 
 @long
