@@ -31,9 +31,9 @@ class Bucket {
   virtual Status put(const std::string& name, Bytes content) = 0;
   // Nothing: the bucket has said that there is no such object.
   virtual Result<std::optional<std::string>> get(const std::string& name) = 0;
-  // Visits each object below `folder`, which ends with "/", once and in any order. A bucket that
+  // Visits each object below `directory`, which ends with "/", once and in any order. A bucket that
   // is unreachable or does not exist is an error. REQUIRES: `visit` does not call this bucket.
-  virtual Status list(const std::string& folder, const Visit& visit) = 0;
+  virtual Status list(const std::string& directory, const Visit& visit) = 0;
   virtual Status remove(const std::string& name) = 0;  // A missing object is no error.
 
   // Any thread. The running call and all later ones fail at once.

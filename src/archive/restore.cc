@@ -71,8 +71,9 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const Rest
   Result<int64_t> time_ms = download(bucket, choice, *base, **directory, progress);
   if (!time_ms.ok()) return remove_unfinished(**directory), Error{time_ms.error()};
   if (choice.time_ms != kNewestMs && *time_ms < choice.time_ms) {
-    fprintf(progress, "the archive has no change between %s and %s\n", utc_text(*time_ms).c_str(),
-            utc_text(choice.time_ms).c_str());
+    fprintf(progress, "warning: the history ends before %s%s. Any later writes are missing\n",
+            utc_text(choice.time_ms).c_str(),
+            choice.time_ms > wall_clock_ms() ? ", which is in the future" : "");
   }
   Restored restored{choice.shard, history.slots_at(choice.time_ms), history.name, *time_ms};
   if (Status put = put_in_place(**directory, request, restored); !put.ok())

@@ -17,6 +17,13 @@ std::string check_duration(std::string& text) {
          duration_text(kMostMs);
 }
 
+// "30" or "1M" may be meant as a month, and would delete nearly all of the archive.
+std::string check_archive_keep(std::string& text) {
+  if (text.empty() || Bytes("smhd").find(text.back()) == Bytes::npos)
+    return "argument must be a duration with the unit s, m, h or d, such as 30d";
+  return check_duration<1000, 36'500 * kDayMs>(text);
+}
+
 const Option kArchiveTable[] = {
     {.table = "persistence",
      .name = "archive-url",
@@ -29,7 +36,7 @@ const Option kArchiveTable[] = {
      .field = &Options::archive_keep,
      .runtime = true,
      .ours = true,
-     .check = check_duration<1000, 36'500 * kDayMs>,
+     .check = check_archive_keep,
      .doc = "How far back the archive can restore, such as 12h or 30d."},
     {.table = "persistence",
      .name = "archive-interval",

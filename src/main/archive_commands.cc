@@ -68,7 +68,7 @@ Status read_and_list(archive::Bucket& bucket, const std::string& directory,
 int run_list_archive(const CommandLine& line) {
   Result<archive::Listing> listing = archive::list_archive(*archive::open_bucket(line.options));
   if (!listing.ok()) return fail_with_archive("list", line.options, listing.error());
-  if (listing->text.empty()) fputs("the archive has nothing to restore\n", stderr);
+  if (listing->text.empty()) fputs("there is nothing to restore at this URL\n", stderr);
   const bool is_printed = fputs(listing->text.c_str(), stdout) >= 0 && fflush(stdout) == 0;
   return is_printed && !listing->has_problems ? 0 : 1;
 }

@@ -36,10 +36,13 @@ bool outdates(const ListedHistory& later, const ListedHistory& earlier) {
 }
 
 Error ask_for_history(const Candidates& candidates) {
-  std::string text = "several histories fit. Choose one:";
+  std::string text = "several histories fit, and --list-archive shows their sizes. Choose one:";
   for (const ListedHistory* history : candidates) {
     text += "\n  --history " + history->name + "  until " + utc_text(history->until_ms) + " on " +
-            printable(history->server) + (history->ancestors.empty() ? ", without a parent" : "");
+            printable(history->server) +
+            (history->ancestors.empty() && history != candidates[0]
+                 ? ", which began empty or with other data"
+                 : "");
   }
   return Error{text};
 }
@@ -126,7 +129,8 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
 
 Result<const ListedHistory*> history_named(const Catalog& catalog, const std::string& name) {
   const ListedHistory* const history = catalog.find(name);
-  if (history == nullptr) return Error{"the archive has no history " + printable(name)};
+  if (history == nullptr)
+    return Error{"the archive has no history " + printable(name) + ": see --list-archive"};
   if (!history->is_readable) return Error{history->problem};
   return history;
 }

@@ -107,6 +107,10 @@ Status HistoryWriter::send_rounds() {
     if (done.ok() && !unsent_files_.empty() && (is_open || !has_base)) done = advance_base();
     const bool has_work = goal_ || !unsent_files_.empty() || !is_open;
     if (!has_work) scanner_.close();
+    if (done.ok() && term_.has_archived_all() && term_.take_rival()) {
+      history_.changed_ms = std::max(history_.changed_ms, now_ms);
+      done = publish(sent_);
+    }
     if (done.ok()) done = pause_(has_work ? 0 : kRoundMs);
     if (!done.ok()) return done;
   }

@@ -47,6 +47,7 @@ void Pruner::run() {
     }
     retry_ms = kMostMs;
     health_.recover(Health::kPruning);
+    if (!pruned->rival.empty()) term_.note_rival(pruned->rival);
     const MutexLock lock(mutex_);
     own_damage_ = pruned->own_damage;
   }

@@ -18,7 +18,8 @@ struct PrunePlan {
     if (!history.is_readable) return false;
     if (history.bases.empty() && history.newest_base.number == 0)
       return successor || now_ms - history.until_ms > std::max({keep_ms, history.keep_ms, kDayMs});
-    return successor && now_ms - std::max(successor->since_ms, history.until_ms) > keep_ms;
+    return successor &&
+           now_ms - std::max(successor->since_ms, history.until_ms) > keep_ms_of(history);
   }
 
   void keep_from(const std::string& history, const Base& base) {
@@ -27,11 +28,14 @@ struct PrunePlan {
     needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
   }
 
-  // Another master may want to keep its history for longer than this one.
+  // Its master may still run, and want to keep it for longer than this one.
+  int64_t keep_ms_of(const ListedHistory& history) const {
+    const bool is_over = history.end_reason != EndReason::kOpen && catalog.successor_of(history);
+    return history.name == own || is_over ? keep_ms : std::max(keep_ms, history.keep_ms);
+  }
+
   const BaseId& oldest_base_to_keep(const ListedHistory& history) const {
-    const bool is_foreign = history.name != own && catalog.successor_of(history) == nullptr;
-    const BaseId* const base =
-        history.base_at(now_ms - std::max(keep_ms, is_foreign ? history.keep_ms : 0));
+    const BaseId* const base = history.base_at(now_ms - keep_ms_of(history));
     return base != nullptr && history.is_readable ? *base : *history.bases.begin();
   }
 
@@ -115,6 +119,13 @@ Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int
   if (!pieces.ok()) return Error{pieces.error()};
   Result<Pruned> checked = check_newest_point(bucket, catalog->find(own), *pieces);
   if (!checked.ok() || !checked->own_damage.empty()) return checked;
+
+  const ListedHistory& mine = *catalog->find(own);
+  for (const auto& [name, other] : catalog->histories) {
+    if (name != own && other.is_restorable() && other.since_ms >= mine.changed_ms &&
+        !mine.descends_from(other))
+      checked->rival = other.server;
+  }
 
   PrunePlan plan{bucket, *catalog, own, now_ms, keep_ms};
   Status done = plan.add_newcomers();

@@ -12,6 +12,8 @@ namespace cobnut::archive {
 struct Pruned {
   // Why the newest point of the caller's own history cannot be restored. Then nothing was deleted.
   std::string own_damage;
+  // The server of a later history, which a restore might take for the successor of the caller.
+  std::string rival;
 };
 
 // REQUIRES: the history `own` has had a complete base.

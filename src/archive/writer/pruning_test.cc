@@ -42,6 +42,15 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     prune_at(empty, 1'000'000'000);
     CHECK(has(first.newest_base));
   }
+  SUBCASE("a restored copy spares an idle master, which learns of it") {
+    History copy = archive.add_history(400, 500, &first);
+    copy.server = "drill:6379";
+    archive.publish(copy);
+    prune_at(copy, 1100, 1);
+    CHECK(has(BaseId{first.name, 1, 100}));
+    CHECK(prune(archive, first.name, 1100, 1000)->rival == "drill:6379");
+    CHECK(prune(archive, copy.name, 1100, 1000)->rival.empty());
+  }
   SUBCASE("a history that begins during the pass keeps its pieces") {
     std::optional<History> late;
     archive.before_list = [&](const std::string& directory) {

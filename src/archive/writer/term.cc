@@ -1,6 +1,8 @@
 #include "archive/writer/term.h"
 
+#include "base/log.h"
 #include "base/quoting.h"
+#include "base/text.h"
 #include "persist/aof/aof_manager.h"
 #include "server_state/cluster.h"
 #include "server_state/failover_group.h"
@@ -129,6 +131,14 @@ void Term::ask_for_rewrite() {
 bool Term::is_synced(const aof::LogEnd& end) {
   if (server_.aof.durable.load() >= end.position) return true;
   return log_.sync_soon(), false;
+}
+
+void Term::note_rival(const std::string& server) {
+  if (!server_.leads(monotonic_clock_ms()) || update().end_reason != EndReason::kOpen) return;
+  log::warning("archive",
+               "the server %s has also written to archive-url, so a restore may ask for --history",
+               printable(server).c_str());
+  has_rival_.store(true);
 }
 
 void Term::note_archived(const Point& point) {

@@ -3,6 +3,7 @@
 // the server. Any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -57,6 +58,10 @@ class Term {
   void ask_for_rewrite();
   bool is_synced(const aof::LogEnd& end);  // If not, it asks for a sync.
 
+  // Another master uses the archive. This one must then show that it still leads, even if idle (L5).
+  void note_rival(const std::string& server);
+  bool take_rival() { return has_rival_.exchange(false); }
+
   void note_archived(const Point& point);
   std::optional<Point> archived() const;  // the newest restorable point
   bool has_archived_all() const;
@@ -69,6 +74,7 @@ class Term {
   const uint64_t role_epoch_;
   const std::string name_, shard_;
   const std::shared_ptr<aof::LogTail> tail_ = std::make_shared<aof::LogTail>();
+  std::atomic<bool> has_rival_{false};
 
   mutable Mutex mutex_;
   std::vector<std::string> ancestors_ GUARDED_BY(mutex_);
