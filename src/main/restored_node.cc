@@ -32,10 +32,13 @@ Status prepare_restored_node(const Options& options, const std::string& dir,
   if (!read.ok()) return Error{read.error()};
   // The file of a lone node is replaced, since it may be from a restore of another shard or time.
   const std::optional<ClusterView>& saved = *read;
-  if (saved && saved->nodes.size() > 1) return Ok{};
   Result<ClusterView> view = view_of_restored_master(restored);
   if (!view.ok()) return Error{"cannot use the archive's shard: " + view.error()};
-  return file.save(*view);
+  if (!saved || saved->nodes.size() == 1) return file.save(*view);
+  if (saved->myself().group_id == restored.shard || saved->myself().slots == view->myself().slots)
+    return Ok{};
+  return Error{options.cluster_config_file + " belongs to the shard " + saved->myself().group_id +
+               ", which has other slots: give that id to --shard, or move the file away"};
 }
 
 }  // namespace cobnut

@@ -48,6 +48,7 @@ Result<Piece> decode_piece(const PieceId& id, Bytes object, std::string& buffer)
   });
   if (!read.ok()) return Error{read.error()};
   if (size == 0 || size > Piece::kBytesMax) return damaged(name, "its size is out of range");
+  buffer.reserve(Piece::kBytesMax);
   buffer.resize(size);
   read =
       compression::read_zstd_frame(object.substr(kSkippableHeaderBytes + manifest.size()), buffer);

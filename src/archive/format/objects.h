@@ -90,7 +90,7 @@ struct History {
   std::vector<std::string> ancestors;
   std::string parent;        // the first of them that was restorable
   int64_t leaves_ms = 0;     // the time of the first change that the parent lacks
-  int64_t inherited_ms = 0;  // the time of the last change that its ancestors had archived by then
+  int64_t inherited_ms = 0;  // the last change of an ancestor whose clock was ahead
 
   int64_t since_ms = 0;    // the time of its first base
   int64_t changed_ms = 0;  // the time of its last change

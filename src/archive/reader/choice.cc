@@ -127,6 +127,15 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
   return Error{text};
 }
 
+// A client flushes the shards of a cluster in turn. nullptr: this one's turn had not come.
+const Flush* same_flush_in(const History& history, int64_t time_ms) {
+  constexpr int64_t kApartMostMs = 60'000;
+  const auto distance = [&](const Flush& flush) { return std::abs(flush.time_ms - time_ms); };
+  const auto nearest = std::ranges::min_element(history.flushes, {}, distance);
+  const bool is_same = nearest != history.flushes.end() && distance(*nearest) <= kApartMostMs;
+  return is_same && nearest->time_ms <= time_ms ? &*nearest : nullptr;
+}
+
 Result<const ListedHistory*> history_named(const Catalog& catalog, const std::string& name) {
   const ListedHistory* const history = catalog.find(name);
   if (history == nullptr)
@@ -192,7 +201,8 @@ Status check_all_slots(const Catalogs& catalogs) {
       " slots are in no shard: a master has not archived yet, or its object in shards/ is missing"};
 }
 
-// For the other shards of a cluster, the point before a flush is the millisecond before it.
+// For the other shards of a cluster, the point before a flush is before their own part of it, or
+// else the millisecond before it.
 Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms) {
   Choice choice;
   if (Status read = read_until(catalogs, wish.until, now_ms, choice); !read.ok())
@@ -211,6 +221,8 @@ Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms
   auto history =
       wish.history.empty() ? history_at(catalog, time_ms) : history_named(catalog, wish.history);
   if (!history.ok()) return Error{history.error()};
+  if (const Flush* own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr)
+    return Choice{*shard, *history, (*history)->base_before(*own), own->time_ms, own->record};
   return Choice{*shard, *history, (*history)->base_at(time_ms), time_ms, std::nullopt};
 }
 

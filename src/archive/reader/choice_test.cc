@@ -65,5 +65,21 @@ TEST_CASE("a restore follows the master of that time") {
   }
 }
 
+TEST_CASE("the point before a flush lies before that flush on every shard") {
+  std::map<std::string, Catalog> catalogs;
+  std::string until;
+  for (const int64_t flush_ms : {150, 170, 160}) {
+    testing::TestArchive archive;
+    History history = archive.add_history(100, 200);
+    history.flushes = {{.time_ms = flush_ms, .record = {1, 160}, .base = 1}};
+    archive.publish(history);
+    catalogs["at " + std::to_string(flush_ms)] = *Catalog::read(archive);
+    until = history.point_before(history.flushes[0]);
+  }
+  CHECK(choose(catalogs, {until, "", "at 150"}, 0)->time_ms == 150);
+  CHECK(choose(catalogs, {until, "", "at 150"}, 0)->before.has_value());
+  CHECK(choose(catalogs, {until, "", "at 170"}, 0)->time_ms == 159);
+}
+
 }  // namespace
 }  // namespace cobnut::archive

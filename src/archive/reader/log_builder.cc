@@ -81,7 +81,8 @@ Status LogBuilder::begin_file(aof::FileName name, Bytes& bytes) {
   check(file_ >= 0);
   read_ = written_ = 0;
   whole_bytes_ = take(bytes, FileHeader::kBytes).size();
-  output_ = encode(*next);
+  output_.reserve(Piece::kBytesMax);
+  output_ += encode(*next);
   return Ok{};
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/clock.h"
 #include "persist/aof/files/log_files.h"
 #include "persist/file_bytes.h"
 
@@ -45,7 +46,8 @@ void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cu
     const ListedHistory* const parent = catalog.find(name);
     if (parent == nullptr || !parent->is_restorable()) continue;
     history.parent = name;
-    history.inherited_ms = std::max(parent->changed_ms, parent->inherited_ms);
+    const bool is_clock_behind = parent->changed_ms > wall_clock_ms();
+    history.inherited_ms = std::max(is_clock_behind ? parent->changed_ms : 0, parent->inherited_ms);
     history.leaves_ms = std::min(first_change_after(*parent, cut, tail), cut.time_ms);
     return;
   }

@@ -274,7 +274,7 @@ class LogWriter final : public Mailbox {
   uint64_t synced_ = 0;            // position
   uint64_t marked_ = 0;            // the file's size after its last empty frame
   bool is_off_ = false;            // since turn_off()
-  std::shared_ptr<LogTail> tail_;  // nullptr: there is no archive
+  std::shared_ptr<LogTail> tail_;  // It changes under `mutex_` too. nullptr: no archive
   OffMark pending_off_mark_;
   bool disk_full_ = false;
   int64_t synced_ms_ = 0;

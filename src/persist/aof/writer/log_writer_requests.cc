@@ -128,6 +128,7 @@ int LogWriter::begin_log(Beginning& beginning) {
 // ---- no log
 
 void LogWriter::turn_off(const std::string& dump) {
+  break_tail();
   const auto over = std::make_shared<std::promise<void>>();
   ask([this, dump, over] {
     end_log(dump);
@@ -241,15 +242,21 @@ Status LogWriter::link_all(const std::string& name) {
 void LogWriter::cut(const std::shared_ptr<LogTail>& tail) {
   ask([this, tail] {
     Result<LogCut> made = cut_now();
-    if (made.ok()) tail_ = tail;
+    if (made.ok()) {
+      const MutexLock guard(mutex_);
+      tail_ = tail;
+    }
     tail->note_cut(directory_->path(), std::move(made));
   });
 }
 
 void LogWriter::break_tail() {
-  ask([this] {
+  const auto now = [this] {
+    const MutexLock guard(mutex_);
     if (tail_ != nullptr) tail_->note_break();
-  });
+  };
+  now();
+  ask(now);  // A first cut may be under way.
 }
 
 Result<LogCut> LogWriter::cut_now() {
