@@ -49,8 +49,8 @@ def test_each_object(fixture: ArchiveFixture) -> Counts:
         (path := fixture.url / name).unlink()
         if content is not None:
             path.write_bytes(content)
-        wanted, flags = dice.choice([(newest, []), (point.contents, ["--until", time_text(point.time_ms)])])
-        run = fixture.try_restore(*flags)
+        wanted, flags = dice.choice([(newest, ""), (point.contents, f"--until {time_text(point.time_ms)}")])
+        run = fixture.try_restore(*flags.split())
         if run.returncode == 0:
             assert_same(state_of(fixture.target), wanted, f"{name} was {what}: {run}")
         else:

@@ -17,9 +17,9 @@ def check_archive(fixture: ArchiveFixture) -> None:
     listing = fixture.listing()
     (first, second), (flush,) = listing.spans, listing.flushes
     assert (second.parent, flush.databases) == (first.history, "database 3"), listing
-    for flags, count, flushed in ((["--until", time_text(first.first_ms)], 1, 1), (["--until", flush.point], 2, 1),
-                                  (["--history", first.history], 3, 0), ([], 4, 0)):
-        restored_by(fixture.try_restore(*flags))
+    for flags, count, flushed in ((f"--until {time_text(first.first_ms)}", 1, 1), (f"--until {flush.point}", 2, 1),
+                                  (f"--history {first.history}", 3, 0), ("", 4, 0)):
+        restored_by(fixture.try_restore(*flags.split()))
         script(fixture.connect(fixture.target), f"""
             GET count -> {count}
             HGET row name -> Ada

@@ -116,8 +116,7 @@ def test_two_masters(fixture: ArchiveFixture) -> None:
     time = time_text(fixture.tick())
     for node in (first, second):
         fixture.archived_point(node)
-    for flags in (["--until", time], []):
-        error = fixture.refusal(*flags)
+    for error in (fixture.refusal("--until", time), fixture.refusal()):
         assert all(word in error for word in ("--history", *states)), error
     for history, state in states.items():
         fixture.check(state, "--until", time, "--history", history)
@@ -203,8 +202,8 @@ def test_valkey_as_replica(fixture: ArchiveFixture) -> None:
     """the record that names a history harms Valkey neither in a snapshot nor in the stream"""
     master = fixture.archiving()
     fill(client := fixture.connect(master), "before:", 50)
-    fixture.node_type = MapNode
-    replica = fixture.replica(master, NO_MAPS, program=programs.valkey_server())
+    replica = fixture.add(MapNode(programs.valkey_server(), ["--replicaof", HOST, master.port], parent=fixture.folder))
+    replica.await_synced(master)
     history = await_archived(master)
     client.ok("CONFIG SET appendonly no", "SET unlogged 1", "CONFIG SET appendonly yes")
     until("a new history has begun", lambda: await_archived(master) != history)

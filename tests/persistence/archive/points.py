@@ -16,11 +16,11 @@ BERLIN = "CET-1CEST,M3.5.0,M10.5.0/3"  # this form of TZ needs no database of zo
 def test_before_flush(fixture: ArchiveFixture) -> None:
     """the list has each flush, and its point has all that was written before"""
     node, wanted = fixture.archiving(), []
-    for flush in ("FLUSHALL", "SELECT 3; FLUSHDB ASYNC"):
+    for command in ("FLUSHALL", "SELECT 3; FLUSHDB ASYNC"):
         fixture.write(node)
         run(fixture.connect(node), lines("SELECT 3; SET FLUSHALL FLUSHDB"))
         wanted.append(state_of(node))
-        run(fixture.connect(node), lines(f"{flush}; SET later 1"))
+        run(fixture.connect(node), lines(f"{command}; SET later 1"))
         node.compact()
     node.restart(node.terminate).close()
     fixture.check_newest(node)

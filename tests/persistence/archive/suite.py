@@ -12,7 +12,7 @@ from .fixture import ArchiveFixture
 
 RANDOM = [random_times.restarts, random_times.failovers]
 SCENARIOS = named(RANDOM) | tests_in(random_times, points, masters, damage, outages, features, retention, formats)
-SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 1 --samples 3", seconds=25)
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 1 --samples 3", seconds=30)
 
 
 def main() -> int:

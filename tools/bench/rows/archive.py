@@ -58,7 +58,8 @@ def seconds_lost(run: Run, is_loaded: bool, seconds: float) -> float:
         shutil.rmtree(server.folder)
         restore(run.ours.program, url, server.folder)
         server.start()
-        return passed - float(server.ask("GET", "passed") or 0)
+        restored = float(server.ask("GET", "passed") or 0)
+    return passed - restored
 
 
 def loss(run: Run) -> Result:
