@@ -43,6 +43,7 @@ struct StoreSource {
   StoreWrite write = StoreWrite::kNone;
   bool inserts = true;   // else a write only updates a row that exists
   bool follows = false;  // the store reports its changes (docs/databases/follow.md)
+  bool mirrors = false;  // memory keeps all its rows (docs/databases/mirror.md)
   std::string follow_tables;
 
   bool is_sql() const { return kind == "postgres" || kind == "mysql" || kind == "sqlite"; }

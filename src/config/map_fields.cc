@@ -359,6 +359,12 @@ constexpr MapField kMapFields[] = {
      .allowed = "yes or no",
      .doc = "Whether a write may insert a row into a SQL table.",
      .guarded = true},
+    {.name = "mirror",
+     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.mirrors); },
+     .text = [](const Map& map) { return std::string(map.store.mirrors ? "yes" : "no"); },
+     .allowed = "yes or no",
+     .doc = "Whether a followed map keeps all rows of its table, so that searches see them all.",
+     .guarded = true},
 };
 
 }  // namespace

@@ -1,9 +1,11 @@
 // What MAP.STORE, INFO, /metrics and the console tell of the store of one map on this node.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace cobnut {
 
@@ -12,6 +14,25 @@ struct FollowStats {
   uint64_t stale_ms = 0;  // memory shows each commit that is older
   uint64_t invalidations = 0, resets = 0;
   std::string reset_cause, stream_error;  // the last of each
+};
+
+enum class MirrorState : uint8_t {
+  kStandby,  // this node is a replica
+  kWaiting,  // for a change stream, or for the end of a slot migration
+  kFilling,
+  kWhole,
+  kFull,     // the table does not fit
+  kFailing,  // some rows cannot be read
+};
+constexpr std::array<std::string_view, 6> kMirrorStateNames = {"standby", "waiting", "filling",
+                                                               "whole",   "full",    "failing"};
+
+struct MirrorStats {
+  MirrorState state = MirrorState::kWaiting;
+  // The progress since the last reset. It first compares the keys in memory, then scans the table.
+  uint64_t compared_keys = 0, scanned_rows = 0;
+  uint64_t pending_keys = 0;  // they wait for their load
+  std::string cause;          // why it is waiting, full or failing
 };
 
 struct StoreStats {
@@ -24,6 +45,7 @@ struct StoreStats {
   uint64_t oldest_ms = 0;  // how long the store has lacked its oldest change that is not set aside
   uint64_t queries = 0, queries_us = 0, batches = 0, batches_us = 0;
   std::optional<FollowStats> follow;
+  std::optional<MirrorStats> mirror;
 };
 
 }  // namespace cobnut

@@ -26,6 +26,7 @@
 
 namespace cobnut {
 
+class Mirror;
 struct Server;
 struct TableCatalog;
 
@@ -73,6 +74,7 @@ class Store {
   // The time per write in the last batch. Until a batch has succeeded, the store counts as slow.
   std::atomic<int64_t> write_us{INT32_MAX};
   Freshness freshness;
+  Mirror* mirror = nullptr;  // It is set if source.mirrors, before the store is used.
   // The ReplicationState::role_epoch for which rule O6 has been carried out. Until then the keys of
   // a store that writes may be older than its rows.
   std::atomic<uint64_t> taken_over{UINT64_MAX};
@@ -165,6 +167,7 @@ class Stores {
   void follow(const Options& options);
   // Call it before a replica becomes a master, if it has more than an asynchronous copy (O9).
   void note_promotion(Succession succession);
+  void note_moving_slots() const;  // Mirrors may now lack rows.
 
   // -- REQUIRES: a shard is held
   Store* of(MapNumber map) const { return in_force_[map].get(); }  // nullptr: it has none
