@@ -71,7 +71,7 @@ ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its featu
 
 OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised) "$(VERSION)"
 
-SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mixed replicas search stores tier tls
+SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mirror mixed replicas search stores tier tls
 
 .PHONY: help run test program dev old-binary upgrades build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
   asan ubsan tsan asan-integration tsan-integration asan-build ubsan-build tsan-build \
@@ -250,6 +250,7 @@ crash:          ## kills, stops and refused starts under load, and whether all t
 failover:       ## failover groups, also under random faults in network namespaces; FAILOVER="--rounds 300 --seed 7"
 follow:         ## maps that follow their database: each rule, a model, node-redis, and 30 minutes of faults; FOLLOW=--help
 maps:           ## maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
+mirror:         ## maps that mirror a table, with SQL as the judge of each query, through random faults; MIRROR="--seconds 600 --seed 7"
 mixed:          ## 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
 replicas:       ## 200 rounds of replication with Redis and Valkey, under load; REPLICAS="--master /path/to/redis-server"
 search:         ## search indexes against a model, beside the other features and in clusters; SEARCH=--help

@@ -40,7 +40,7 @@ from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
                    peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
-from .rows import archive, latency
+from .rows import archive, latency, mirror
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -96,7 +96,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + failover.ROW_NAMES + [failover_instructions.NAME] +
             tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            suggestions.ROW_NAMES +
+            mirror.ROW_NAMES + suggestions.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
             crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) + list(hash_rows.ROWS) + list(archive.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
@@ -297,6 +297,7 @@ class Bench:
                  self.keys, self.amount)
         stores.run(self.wanted, self.options.steady_writes, self.ours, self.options.rounds, self.keys, self.amount)
         self.section(pages.FOLLOWING, follow.ROW_NAMES, lambda run: [follow.measure(self.wanted, run)])
+        self.section(pages.MIRROR, mirror.ROW_NAMES, lambda run: [mirror.measure(run)])
         self.section(pages.JSON_AND_BLOOM, json_rows.ROW_NAMES + bloom_rows.ROW_NAMES,
                      lambda run: json_rows.measure(self.wanted, run, self.peer, self.options.json_module) +
                      bloom_rows.measure(self.wanted, run))
@@ -444,7 +445,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--write-docs", action="store_true",
                         help="with --compare: draw the plot, and rewrite the marked tables of the manual;\n"
                              "with `--rows cores`, commands, costs or hashes too: rewrite only their parts;\n"
-                             "with `--rows json,bloom`, follow, search, tier, hosts, eviction or archive:\n"
+                             "with `--rows json,bloom`, follow, mirror, search, tier, hosts, eviction or archive:\n"
                              "rewrite their parts")
     parser.add_argument("--client", default="build/read_through",
                         help="the client of the hits rows (default %(default)s)")
@@ -468,9 +469,9 @@ def parse_options() -> argparse.Namespace:
     check_trace_options(parser, options)
     check_command_options(parser, options)
     have_places = has_only(options, "search", "tier", "hosts", "eviction", "archive")
-    if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "json,bloom")):
-        parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, search, tier, hosts, eviction "
-                     "or archive")
+    if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "mirror", "json,bloom")):
+        parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, mirror, search, tier, hosts, "
+                     "eviction or archive")
     if options.tier_floor and not os.path.isfile(options.tier_floor):
         parser.error("--tier-floor needs the path of a program")
     if options.pgvector and not os.path.isfile(os.path.join(options.pgvector, "postgres")):

@@ -22,8 +22,8 @@ PLOT = "docs/benchmarks/comparison.svg"
 BEGIN, END = "<!-- figures: {} -->", "<!-- /figures -->"
 MARKED = re.compile(BEGIN.format("([a-z ]+)") + "(?:(?!<!--).)*" + END, re.DOTALL)
 COLUMNS = 130
-FOLLOWING, JSON_AND_BLOOM, POGOCACHE = "following", "json and bloom", "pogocache"
-SECTIONS = {FOLLOWING, JSON_AND_BLOOM, POGOCACHE}
+FOLLOWING, MIRROR, JSON_AND_BLOOM, POGOCACHE = "following", "mirror", "json and bloom", "pogocache"
+SECTIONS = {FOLLOWING, MIRROR, JSON_AND_BLOOM, POGOCACHE}
 
 
 def markdown(table: Table, servers: Sequence[str]) -> str:
