@@ -1,10 +1,11 @@
 // The stores whose keys an index may cover. The index has only those of their rows that are in
-// memory. Any thread.
+// memory, which are all in a mirror. Any thread.
 #pragma once
 
 #include <algorithm>
 #include <vector>
 
+#include "executor/stores/query_gate.h"
 #include "search/schema/definition.h"
 #include "server_state/server.h"
 
@@ -15,10 +16,8 @@ inline std::vector<StorePointer> covered_stores(const Server& server,
   if (!server.write_guards.has(WriteGuard::kStores)) return {};
   std::vector<StorePointer> stores = server.stores.all();
   std::erase_if(stores, [&](const StorePointer& store) {
-    const Bytes map = prefix_of_map(store->name);
-    return std::ranges::none_of(definition.prefixes, [&](Bytes prefix) {
-      return prefix.starts_with(map) || map.starts_with(prefix);
-    });
+    return std::ranges::none_of(definition.prefixes,
+                                [&](Bytes prefix) { return may_cover(prefix, *store); });
   });
   return stores;
 }

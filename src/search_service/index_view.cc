@@ -85,29 +85,16 @@ void catch_up(SearchTask& task, LiveIndex& index) {
 // A follower drops keys before it opens its gate. So the gates come before the queue.
 IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_(std::move(index)) {
   const search::StageTimer timer(task.profiler, search::stages::kWaiting);
-  for (const StorePointer& store : covered_stores(task.server, index_->definition()))
-    pass_gate(*store);
-  if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
-}
-
-// These are the rules of StoreGate for a hit.
-void IndexView::pass_gate(Store& store) {
-  constexpr int64_t kShutMostMs = 10'000;
-  const ReplicationState& replication = task_.server.replication;
-  if (replication.is_replica.load()) {
-    if (store.source.follows) task_.fail(std::string(err::kStoreOnReplica));
-    return;
-  }
-  writes_through_ |= store.source.write == StoreWrite::kThrough && task_.may_yield();
-  const uint64_t role_epoch = replication.role_epoch.load();
-  const int64_t until_ms = monotonic_clock_ms() + kShutMostMs;
-  const auto is_open = [&] { return store.is_open(role_epoch, monotonic_clock_ms()); };
-  while (!is_open()) {
-    const SignalPointer change = store.next_change();
-    if (is_open() || (task_.may_yield() && task_.await(*change, until_ms))) continue;
-    return task_.fail(
-        std::string(store.takes_over(role_epoch) ? err::kStoreTakesOver : err::kStoreTooStale));
-  }
+  const std::vector<StorePointer> stores = covered_stores(task.server, index_->definition());
+  for (const StorePointer& store : stores)
+    writes_through_ |= store->source.write == StoreWrite::kThrough;
+  writes_through_ &= task.may_yield() && !task.server.replication.is_replica.load();
+  constexpr int kAttemptsMax = 3;
+  int attempts = 0;
+  do {
+    gate_.pass(stores);
+    if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
+  } while (gate_.has_lost_keys() && ++attempts < kAttemptsMax);
 }
 
 void IndexView::take_snapshot() {

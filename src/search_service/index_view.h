@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "executor/stores/query_gate.h"
 #include "executor/waits/request_wait.h"
 #include "keyspace/read_context.h"
 #include "search/run/local_finder.h"
@@ -44,7 +45,6 @@ class IndexView final : private search::KeySource {
     const search::KeyId& next() const { return ids[left[0]]; }
   };
 
-  void pass_gate(Store& store);
   bool follow_alter();
   void await_backfill();
   void take_snapshot();
@@ -65,6 +65,7 @@ class IndexView final : private search::KeySource {
   void await_tickets();
 
   SearchTask& task_;
+  QueryGate gate_{task_};
   IndexPointer index_;
   search::IndexSnapshot snapshot_;
   uint64_t batch_ = 0;           // the snapshot includes at least the batches up to this one

@@ -40,23 +40,23 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
   using enum EvictionOrder;
   constexpr EvictionOrder kOrders[] = {kLru, kLfu, kRandom, kTtl, kNone};  // by MapEviction
   const EvictionSettings of_server = eviction_settings(options);
+  const std::optional<MapEviction> eviction = map.store.mirrors ? MapEviction::kNone : map.eviction;
   const bool awaits_disk =
       map.persistence && (map.appendfsync == AppendFsync::kAlways ||
                           map.appendfsync.value_or(options.appendfsync) == options.appendfsync);
-  return {
-      .name = map.name,
-      .ttl_ms = map.ttl_ms,
-      .ttl_on_write = map.ttl_on == TtlOn::kWrite,
-      .max_idle_s = static_cast<uint32_t>(map.max_idle_s),
-      .max_keys = map.max_size.unit == MapSize::Unit::kKeys ? map.max_size.amount : 0,
-      .max_bytes = map_bytes_max(map, options),
-      .names_eviction = map.eviction.has_value(),
-      .order = map.eviction ? kOrders[static_cast<size_t>(*map.eviction)] : of_server.order,
-      .only_expiring = map.eviction ? map.eviction == MapEviction::kTtl : of_server.only_expiring,
-      .is_logged = map.persistence,
-      .is_tiered = map.tier,
-      .awaits = static_cast<Awaits>((awaits_disk ? kAwaitsDisk : 0) |
-                                    (map.backup_count == 0 ? 0 : kAwaitsBackups))};
+  return {.name = map.name,
+          .ttl_ms = map.ttl_ms,
+          .ttl_on_write = map.ttl_on == TtlOn::kWrite,
+          .max_idle_s = static_cast<uint32_t>(map.max_idle_s),
+          .max_keys = map.max_size.unit == MapSize::Unit::kKeys ? map.max_size.amount : 0,
+          .max_bytes = map_bytes_max(map, options),
+          .names_eviction = eviction.has_value(),
+          .order = eviction ? kOrders[static_cast<size_t>(*eviction)] : of_server.order,
+          .only_expiring = eviction ? eviction == MapEviction::kTtl : of_server.only_expiring,
+          .is_logged = map.persistence,
+          .is_tiered = map.tier,
+          .awaits = static_cast<Awaits>((awaits_disk ? kAwaitsDisk : 0) |
+                                        (map.backup_count == 0 ? 0 : kAwaitsBackups))};
 }
 
 // The tier goes by last uses under all policies that note them.

@@ -7,6 +7,7 @@
 #include "base/store_protocol.h"
 #include "base/text.h"
 #include "config/map_fields.h"
+#include "server_state/mirror.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -26,6 +27,14 @@ void tune(Store& store, const StoreTuning& tuning, const Options& options) {
       static_cast<int64_t>(options.maxmemory > 0 ? options.maxmemory / 10 : kQueueBytes));
   store.freshness.max_stale_ms.store(tuning.max_stale_ms);
   store.misses_on_error.store(tuning.on_error == StoreOnError::kMiss);
+}
+
+void attach(Mirror& mirror, const ShardMap& shards, bool is_in_force) {
+  for (Shard* shard : shards) {
+    shard->keyspace.remove_listener(&mirror);
+    if (is_in_force) shard->keyspace.add_listener(&mirror);
+  }
+  if (!is_in_force) mirror.note_gap();  // for its running queries
 }
 
 }  // namespace
@@ -92,6 +101,7 @@ void Stores::follow(const Options& options) {
     const MapDefinition* const map = find_map(options, store->name);
     const bool stays = is_store_of(*store, map);
     (stays ? kept : gone).push_back(store);
+    if (store->mirror != nullptr) attach(*store->mirror, server_.shards, stays);
     if (!stays) continue;
     tune(*store, map->store_tuning, options);
     in_force_[maps.find(store->name)] = store;
@@ -109,6 +119,12 @@ void Stores::follow(const Options& options) {
   std::ranges::move(gone, std::back_inserter(retired_));
   lock.unlock();
   resume_waiting();  // a queue may have grown, or its store may have gone
+}
+
+void Stores::note_moving_slots() const {
+  for (const StorePointer& store : in_force_) {
+    if (store != nullptr && store->mirror != nullptr) store->mirror->note_gap();
+  }
 }
 
 // A new store takes the entries that a start has found without one.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "store/follow/mirror_loader.h"
 #include "store/follow/store_follower.h"
 #include "store/store_loader.h"
 #include "store/store_writer.h"
@@ -19,6 +20,7 @@ class MapStore final : public Store {
       : Store(map.name, map.store), context_{server, *this, tenure} {
     timeout_ms.store(map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
     freshness.max_stale_ms.store(map.store_tuning.max_stale_ms);
+    if (source.mirrors) mirror = &mirror_.emplace(server, *this);
   }
   ~MapStore() override {
     stop();
@@ -30,7 +32,13 @@ class MapStore final : public Store {
     if (source.follows) started = follower_.prepare();
     if (source.follows && started.ok())
       started = context_.follower_thread.start("store-follower", [this] { follower_.run(); });
-    for (size_t i = 0; i < StoreLoader::kThreads && source.loads() && started.ok(); i++)
+    if (source.mirrors && started.ok()) {
+      started = context_.mirror_thread.start("store-mirror", [this] {
+        MirrorLoader(context_, loader_, [this] { follower_.wake(); }).run();
+      });
+    }
+    const size_t loaders = StoreLoader::kThreads - (source.mirrors ? 1 : 0);  // each has a session
+    for (size_t i = 0; i < loaders && source.loads() && started.ok(); i++)
       started = context_.loader_threads.start("store-loader", [this, i] { loader_.run(i); });
     if (!writes() || !started.ok()) return started;
     writer_ = StoreWriter::of(context_.server, source);
@@ -45,6 +53,7 @@ class MapStore final : public Store {
   }
   void wake() override {
     loader_.wake();
+    if (mirror_ && !mirror_->is_whole()) context_.mirror_thread.wake();
     if (written_ != nullptr) writer_->wake();
   }
   std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }
@@ -59,7 +68,10 @@ class MapStore final : public Store {
   }
   size_t column_count() const override { return context_.columns.count(); }
   void note_outdated(Bytes key) override { follower_.note_outdated(key); }
-  bool begin_fill() override { return loader_.begin_fill(); }
+  bool begin_fill() override {
+    if (mirror_) mirror_->note_gap();
+    return mirror_ || loader_.begin_fill();
+  }
   void retry() override {
     if (written_ != nullptr) written_->retries.store(true);
     if (written_ != nullptr) writer_->wake();
@@ -72,6 +84,10 @@ class MapStore final : public Store {
     const int64_t since_ms = written_ != nullptr ? written_->oldest_ms.load() : INT64_MAX;
     stats.oldest_ms = static_cast<uint64_t>(std::max<int64_t>(monotonic_clock_ms() - since_ms, 0));
     if (source.follows) stats.follow = follower_.stats();
+    if (mirror_) {
+      stats.mirror = mirror_->stats();
+      stats.is_filling = stats.mirror->state == MirrorState::kFilling;
+    }
     return stats;
   }
   void stop() override {
@@ -89,12 +105,14 @@ class MapStore final : public Store {
   }
 
  private:
+  std::optional<Mirror> mirror_;
   StoreContext context_;
   StoreLoader loader_{context_};
   std::shared_ptr<StoreWriter> writer_;
   std::shared_ptr<MapWriter> written_;  // nullptr: the map does not write
   StoreFollower follower_{context_};
-  const std::array<Worker*, 2> workers_{&context_.follower_thread, &context_.loader_threads};
+  const std::array<Worker*, 3> workers_{&context_.mirror_thread, &context_.follower_thread,
+                                        &context_.loader_threads};
 };
 
 }  // namespace

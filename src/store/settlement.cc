@@ -310,9 +310,11 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
     const bool is_reason = std::ranges::count(outdated::kAll, cause) > 0;
     return set_outbox_entry_aside(server_, key, cause + (is_reason ? "." : ""), effects);
   }
-  const bool may_hide_commit = map.store.source.follows;  // F6
-  if (entry.answer != Answer::kStored || entry.lacks_defaults || may_hide_commit)
+  if (entry.answer == Answer::kStored && map.store.source.follows) {
+    report_row(map.store, shard, key);  // F6
+  } else if (entry.answer != Answer::kStored || entry.lacks_defaults) {
     map.context.forget(shard, key, effects);
+  }
   remove_outbox_entry(server_, key, effects);
 }
 

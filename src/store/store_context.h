@@ -27,7 +27,7 @@ struct StoreContext {
   TableColumns columns;
   // The store reports its changes, and the reset with which that began has ended.
   std::atomic<bool> has_stream{false};
-  Worker loader_threads, follower_thread;
+  Worker loader_threads, follower_thread, mirror_thread;
 
   // Runs f(Shard&, MapNumber, Effects*) when it has locked the shard. False: it has not run, since
   // the store is not in force or is stopping.

@@ -345,8 +345,9 @@ MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
   return std::nullopt;
 }
 
-MaybeStoreFailure StoreLink::scan(std::string* cursor, std::vector<std::string>* keys) {
-  add({"SCAN", *cursor, "COUNT", "100"});
+MaybeStoreFailure StoreLink::scan(std::string* cursor, size_t count,
+                                  std::vector<std::string>* keys) {
+  add({"SCAN", *cursor, "COUNT", std::to_string(count)});
   if (MaybeStoreFailure failed = exchange()) return failed;
   const std::vector<ParsedReply>& page = replies_[0].elements;
   if (page.size() != 2 || !page[0].is(Reply::kBulk) || !has_only_texts(page[1]))

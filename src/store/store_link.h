@@ -79,7 +79,7 @@ class StoreLink {
       std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
   MaybeStoreFailure catalog(TableCatalog* catalog);     // REQUIRES: knows_claims()
   // Begins and ends with the cursor "0".
-  MaybeStoreFailure scan(std::string* cursor, std::vector<std::string>* keys);
+  MaybeStoreFailure scan(std::string* cursor, size_t count, std::vector<std::string>* keys);
   bool has_lost_name() const { return fenced_on_ != 0 && fenced_on_ != connection_.number(); }
   void forget_name() { fenced_on_ = 0; }
   void release();  // The map leaves a shared connection.

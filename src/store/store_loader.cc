@@ -212,7 +212,8 @@ bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   }
   std::vector<std::string> keys;
   std::string cause;
-  if (const MaybeStoreFailure failed = link.scan(&fill.cursor, &keys)) cause = failed->cause;
+  if (const MaybeStoreFailure failed = link.scan(&fill.cursor, kQueryKeysMax, &keys))
+    cause = failed->cause;
   const std::vector<FetchPointer> loads = begin_loads(keys);
   for (size_t at = 0; at < loads.size(); at += kQueryKeysMax)
     ask(link, std::span(loads).subspan(at, std::min(kQueryKeysMax, loads.size() - at)));

@@ -9,6 +9,7 @@
 #include "executor/stores/write_basis.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/sliced_walk.h"
+#include "server_state/mirror.h"
 
 namespace cobnut::store {
 namespace {
@@ -94,6 +95,26 @@ bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk
 
 }  // namespace
 
+// Near caches may have reported keys, whose loads will no longer come.
+void reset_mirror(StoreContext& context) {
+  context.store.mirror->reset();
+  warn_clients_of_map(context);
+}
+
+// Each request that has passed the gate has unlocked its shards before near caches are told, so no
+// reply comes after that message.
+bool warn_clients_of_map(StoreContext& context) {
+  const auto warn = [](Shard& shard, MapNumber map, Effects*) {
+    shard.fetches.outdate_map(map);
+    shard.watches.mark_map(map);
+  };
+  for (size_t i = 0; i < context.server.shards.size(); i++) {
+    if (!context.with_own_shard(i, warn)) return false;
+  }
+  context.server.tracking.invalidate_all();
+  return true;
+}
+
 bool drop_all_rows(StoreContext& context, uint64_t role_epoch) {
   for (size_t i = 0; i < context.server.shards.size(); i++) {
     std::optional<SlicedWalk> walk;
@@ -126,7 +147,9 @@ bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) 
         "store", "%zu writes of map '%s' are dead-lettered, each because %s. See MAP.STORE",
         set_aside, printable(context.store.name).c_str(), std::string(how.stale_reason).c_str());
   }
-  return may && (how.keeps_keys || drop_all_rows(context, role_epoch));
+  if (!may || how.keeps_keys) return may;
+  if (context.store.mirror != nullptr) return reset_mirror(context), true;
+  return drop_all_rows(context, role_epoch);
 }
 
 }  // namespace cobnut::store

@@ -20,5 +20,9 @@ struct Takeover {
 bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how);
 // Its last step, which a reset of a followed map shares: all keys without an unsent change go.
 bool drop_all_rows(StoreContext& context, uint64_t role_epoch);
+// A mirror keeps its keys instead, and compares them (F14).
+void reset_mirror(StoreContext& context);
+// Outdates the map's loads, fails its WATCHes, and empties near caches. It changes no key.
+bool warn_clients_of_map(StoreContext& context);
 
 }  // namespace cobnut::store

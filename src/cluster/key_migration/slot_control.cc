@@ -102,7 +102,7 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
   if (server.cluster.group != nullptr) return change_slots_of_member(server, changes);
   ShardSet changed(server.shards);
   std::bitset<kSlots> changed_slots;
-  bool loses = false, group_loses = false, drops = false;
+  bool loses = false, group_loses = false, drops = false, moves = false;
   for (const SlotChange& change : changes) {
     const SlotState before = server.cluster.slots.state(change.slot);
     server.cluster.slots.set(change.slot, change.state);
@@ -114,11 +114,13 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
     changed_slots.set(change.slot);
     loses |= is_owned(before) && !is_owned(change.state);
     drops |= change.drops_keys;
+    moves |= before != change.state && change.state != SlotState::kElsewhere;
     group_loses |= before != change.state && change.state == SlotState::kElsewhere;
     if (is_of_group(before) != is_of_group(change.state)) reset(server.cluster.use[change.slot]);
     settle_keys(server, change, before, effects);
   }
   if (loses) count_lease_loss(server);
+  if (moves) server.stores.note_moving_slots();
   if (group_loses) end_shard_channels(server);
   const int64_t until_us = monotonic_clock_us() + kFirstSliceUs;
   for (size_t i = 0; i < server.shards.size(); i++) {

@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "config/map_fields.h"
 #include "keyspace/maps/shard_maps.h"
+#include "server_state/mirror.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -98,8 +99,10 @@ void drop_keys_of_other_stores(Context& cx, const MapTable& before,
   for (const StorePointer& store : stores_before) {
     const MapNumber was = before.find(store->name), is = after.find(store->name);
     had[was] = store.get();
-    has_changed |= server.stores.of(is) != store.get() ||
-                   before.stronger_prefixes(was) != after.stronger_prefixes(is);
+    const bool has_other_keys = server.stores.of(is) != store.get() ||
+                                before.stronger_prefixes(was) != after.stronger_prefixes(is);
+    if (has_other_keys && store->mirror != nullptr) store->mirror->note_gap();
+    has_changed |= has_other_keys;
   }
   if (!has_changed) return;
   const auto has_other_store = [&](Bytes key) {

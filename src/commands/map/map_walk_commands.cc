@@ -11,6 +11,7 @@
 #include "executor/admission/access_check.h"
 #include "executor/admission/client_memory.h"
 #include "executor/remove_key.h"
+#include "executor/stores/query_gate.h"
 #include "script/script_running.h"
 #include "server_state/flush_log.h"
 
@@ -86,6 +87,8 @@ class EntryProcessor final : public MapTask {
   static constexpr size_t kKeyAt = 3;
 
   void perform(Reply& reply) override {
+    QueryGate gate(*this);
+    gate.pass(covered_mirrors());
     const auto needs_value = [this](const Entry& entry) {
       return query_.conditions.empty() || entry.type() == Type::kHash;
     };
@@ -97,6 +100,16 @@ class EntryProcessor final : public MapTask {
         .needs_value = needs_value};
     call_for_each_key(std::move(plan), [this](const ScannedKey& at) { return visit(at); });
     if (ok()) write_reply(reply);
+  }
+
+  // The key of any other store passes its gate with its own call.
+  std::vector<StorePointer> covered_mirrors() const {
+    if (client.db != 0 || (server.cluster.shows_slots() && !server.has_slots())) return {};
+    const std::string prefix = glob_prefix(query_.pattern).literal;
+    std::vector<StorePointer> stores = server.stores.all();
+    std::erase_if(stores,
+                  [&](const auto& store) { return !store->mirror || !may_cover(prefix, *store); });
+    return stores;
   }
 
   // Nothing: no index can name the candidates.

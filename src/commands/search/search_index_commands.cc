@@ -41,6 +41,7 @@ bool require_index(SearchTask& task, const CatalogEntry& entry) {
 
 void warn_of_covered_stores(const Server& server, const search::Definition& definition) {
   for (const StorePointer& store : search_service::covered_stores(server, definition)) {
+    if (store->mirror != nullptr) continue;
     log::warning("search",
                  "index '%s' finds only the keys of map '%s' that are in memory, and not the other "
                  "rows of its store",

@@ -241,8 +241,10 @@ void describe_index(SearchTask& task, Args args, Reply& reply) {
       is_local ? search_service::Coordinator(task).report(asked.index)
                : asked.coordinator->report(asked.index);
   std::vector<std::string> cached_only_maps;
-  for (const StorePointer& store : search_service::covered_stores(task.server, asked.definition()))
-    cached_only_maps.push_back(store->name);
+  for (const StorePointer& store :
+       search_service::covered_stores(task.server, asked.definition())) {
+    if (store->mirror == nullptr) cached_only_maps.push_back(store->name);
+  }
   search::write_info(reply, asked.definition(), report.stats, report.state,
                      asked.index->index.vector_stores(), cached_only_maps);
 }

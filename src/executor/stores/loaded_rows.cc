@@ -7,7 +7,9 @@
 #include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/admission.h"
+#include "keyspace/cold/materialized_entry.h"
 #include "keyspace/scopes.h"
+#include "server_state/mirror.h"
 #include "types/hash/hash.h"
 #include "types/hash/hash_builder.h"
 #include "types/json/document.h"
@@ -84,6 +86,22 @@ std::map<Bytes, Bytes> fields_of_row(const StoreRow& row) {
   return fields;
 }
 
+bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
+  const StoreRow own = store_row_of(entry, now_ms);
+  if (own.kind != row.kind || own.field_expiries_ms != row.field_expiries_ms) return false;
+  if (own.texts == row.texts) return true;
+  if (entry.type() == Type::kHash) return fields_of_row(own) == fields_of_row(row);
+  json::Buffer packed;
+  return entry.type() == Type::kJson && json::pack(row.texts[0], {}, packed).ok() &&
+         json::text_of(json::Node(packed.data())) == own.texts[0];
+}
+
+// Returns true if the change's key has expired, perhaps by the TTL of its map. Only the store knows
+// whether the row has expired too.
+bool lacks_expiry(const RowChange& change, int64_t now_ms) {
+  return change.keeps_expiry && !change.row.texts.empty() && !change.row.makes_key(now_ms);
+}
+
 }  // namespace
 
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
@@ -121,15 +139,43 @@ StoreRow store_row_of(const Entry& entry, int64_t now_ms) {
   return row;
 }
 
-bool has_value_of(const Entry& entry, const StoreRow& row, int64_t now_ms) {
-  DEBUG_ASSERT(!entry.is_cold());
-  const bool is_hash = row.kind == StoreRow::Kind::kHash;
-  if (entry.type() != (is_hash ? Type::kHash : Type::kJson)) return false;
-  const StoreRow own = store_row_of(entry, now_ms);
-  if (is_hash) return fields_of_row(own) == fields_of_row(row);
-  json::Buffer packed;
-  return json::pack(row.texts[0], {}, packed).ok() &&
-         json::text_of(json::Node(packed.data())) == own.texts[0];
+const RowChange* change_for_miss(const Outbox& outbox, Bytes key, int64_t now_ms) {
+  const RowChange* const unsent = outbox.unsent(key);
+  if (unsent == nullptr || lacks_expiry(*unsent, now_ms)) return nullptr;
+  return outbox.find(key)->is_stale && unsent->shows_row(now_ms) ? nullptr : unsent;
+}
+
+void prepare_reload(const Store& store, Shard& shard, const Key& key, Fetch& fetch) {
+  if (shard.outbox.unsent(key.bytes) != nullptr)
+    fetch.pending = shard.outbox.find(key.bytes)->change;
+  fetch.is_reload = fetch.pending != nullptr || (store.writes() && shard.keyspace.peek(0, key));
+}
+
+// A store that takes whole rows will insert all that the entry has. So will a table whose new row
+// has got its defaults (O21).
+const StoreRow& row_with_pending(const Store& store, const Fetch& fetch,
+                                 std::forward_list<StoreRow>& rows) {
+  const RowChange* const pending = fetch.pending.get();
+  if (pending == nullptr) return fetch.row;
+  const bool inserts_all = !store.takes_parts || pending->scope == RowChange::Scope::kCreate;
+  if (fetch.row.kind == StoreRow::Kind::kAbsent && inserts_all) return pending->row;
+  return rows.emplace_front(pending->laid_over(fetch.row));
+}
+
+// Only a mirror has no TTL of its own, so only there must the expiry be the row's.
+void remove_unless_equal(Server& server, const Store& store, const Key& key, const StoreRow* row) {
+  Keyspace& keyspace = server.shards.of(key.position).keyspace;
+  const Found found = keyspace.peek(0, key);
+  if (!found) return;
+  Mirror* const mirror = store.mirror;
+  const int64_t expiry_ms = found->has_expiry() ? found->expiry_ms() : kNoExpiry;
+  if (row != nullptr && found->type() == store.type && (!mirror || expiry_ms == row->expiry_ms)) {
+    const MaterializedEntry whole(keyspace, *found.entry);
+    if (whole && has_value_of(*whole, *row, keyspace.now_ms())) return;
+  }
+  if (mirror != nullptr) mirror->expect_removals(key, true);
+  invalidate_key(server, key);
+  if (mirror != nullptr) mirror->expect_removals(key, false);
 }
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
@@ -156,6 +202,21 @@ bool drop_row(Shard& shard, const Key& key, Event event) {
   shard.fetches.outdate(key.bytes);
   if (event == Event::kInvalidated) mark_entry_stale(shard, key);  // F10
   return invalidate_as(event, shard.keyspace, key);
+}
+
+// Near caches and WATCH hear of a key that stays when its load changes it.
+void report_row(const Store& store, Shard& shard, const Key& key) {
+  Mirror* const mirror = store.mirror;
+  const bool is_present = mirror != nullptr && shard.keyspace.peek(0, key);
+  if (mirror == nullptr || !mirror->mark(key, std::max(mirror->knowledge_of(key, is_present),
+                                                       Mirror::Knowledge::kReported)))
+    return void(drop_row(shard, key));
+  shard.fetches.outdate(key.bytes);
+  mark_entry_stale(shard, key);  // F10
+  if (is_present) return;
+  mirror->expect_removals(key, true);
+  shard.keyspace.notify_outdated(0, key);  // F2
+  mirror->expect_removals(key, false);
 }
 
 void mark_entry_stale(Shard& shard, const Key& key) {

@@ -4,6 +4,7 @@
 
 #include "command_api/key_access.h"
 #include "executor/stores/loaded_rows.h"
+#include "server_state/mirror.h"
 
 namespace cobnut {
 namespace {
@@ -22,9 +23,19 @@ void OwnWrites::begin_command(const Request& request) {
     if (keys_.held() == nullptr || keys_.holds(keys_.shard_index(key.position)))
       targets_.push_back({key, keys_.at(key).stats().dirty.get()});
   });
+  expect_removals(true);
+}
+
+// A key that the command removes is no loss for a mirror. It has an outbox entry, or is dropped.
+void OwnWrites::expect_removals(bool expects) {
+  for (const Target& target : targets_) {
+    Mirror* const mirror = server_.stores.of_key(0, target.key.bytes)->mirror;
+    if (mirror != nullptr) mirror->expect_removals(target.key, expects);
+  }
 }
 
 void OwnWrites::end_command(const Request& request, bool is_inner) {
+  expect_removals(false);
   for (const auto& [key, shard_changes_before] : targets_) {
     Shard& shard = server_.shards.of(key.position);
     if (shard.keyspace.stats().dirty.get() == shard_changes_before) continue;

@@ -30,6 +30,7 @@ class OwnWrites {
     uint64_t shard_changes_before;
   };
 
+  void expect_removals(bool expects);
   void drop_written(Shard& shard);
 
   Server& server_;

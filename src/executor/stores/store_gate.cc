@@ -11,7 +11,6 @@
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/write_basis.h"
-#include "keyspace/cold/materialized_entry.h"
 #include "keyspace/read_context.h"
 
 namespace cobnut {
@@ -30,10 +29,7 @@ class StoreAsSource final : public ValueSource {
   StoreAsSource(Store& store, Shard& shard, const Key& key, bool lends)
       : store_(store), shard_(shard), key_(key), lends_(lends) {}
   std::string submit(const FetchPointer& fetch) override {
-    if (shard_.outbox.unsent(key_.bytes) != nullptr)
-      fetch->pending = shard_.outbox.find(key_.bytes)->change;
-    fetch->is_reload =
-        fetch->pending != nullptr || (store_.writes() && shard_.keyspace.peek(0, key_));
+    prepare_reload(store_, shard_, key_, *fetch);
     const std::string outage = store_.load_outage();
     return !outage.empty() || store_.submit(fetch) ? outage : "too many loads are waiting";
   }
@@ -46,19 +42,6 @@ class StoreAsSource final : public ValueSource {
   const Key key_;
   const bool lends_;
 };
-
-// Returns true if the change's key has expired, perhaps by the TTL of its map. Only the store knows
-// whether the row has expired too.
-bool lacks_expiry(const RowChange& change, int64_t now_ms) {
-  return change.keeps_expiry && !change.row.texts.empty() && !change.row.makes_key(now_ms);
-}
-
-// O2, F10: the change that answers a miss by itself; nullptr: there is none.
-const RowChange* change_for_miss(const Outbox& outbox, Bytes key, int64_t now_ms) {
-  const RowChange* const unsent = outbox.unsent(key);
-  if (unsent == nullptr || lacks_expiry(*unsent, now_ms)) return nullptr;
-  return outbox.find(key)->is_stale && unsent->shows_row(now_ms) ? nullptr : unsent;
-}
 
 }  // namespace
 
@@ -97,7 +80,9 @@ StoreGate::Verdict StoreGate::open() {
   if (!error_.empty()) return Verdict::kRefused;
   if (fetches_.waits()) fetches_.sleep(now_ms_ != 0 ? now_ms_ : monotonic_clock_ms());
   if (fetches_.waits() || must_defer_) return Verdict::kWaits;
-  if (!insert_answers() || !keeps_numbers()) return Verdict::kRefused;
+  const bool has_rows = insert_answers();
+  note_lost_rows();
+  if (!has_rows || !keeps_numbers()) return Verdict::kRefused;
   refuse(needed_rows_.refusal(server_, keys_.now_ms()));
   if (!error_.empty()) return Verdict::kRefused;
   take_tickets();
@@ -126,6 +111,11 @@ bool StoreGate::only_reads() const {
   const uint64_t flags = flags_of(*attempt_.request.spec, attempt_.request.args.argv()) |
                          queued_flags(attempt_.request);
   return !(flags & (kWrite | kMayReplicate));
+}
+
+bool StoreGate::pauses_loads() const {
+  return server_.pauses_writes(now_ms_) || server_.pauses.has(PauseReason::kIndexBehind) ||
+         (server_.maps.tiered() != 0 && server_.pauses.now().has_any_of(kMemoryPauses));
 }
 
 void StoreGate::refuse(std::string error) {
@@ -168,16 +158,44 @@ void StoreGate::look_at_value(Store& store, const KeyAccess& access, const Key& 
   if (looks_ahead_ && found && found->is_cold()) return;  // its value has not been read yet
   const bool needs_load = WriteBasis::matters_to(store) && access.writes() &&
                           WriteBasis(server_, store, key).needs_load(access);
-  if (found && !needs_load) return;
+  if (!needs_load && (found ? !must_reload(store, key) : is_known_absent(store, key))) return;
   if (is_inner_) {
-    if (!found) look_at_absent_inside(store, key);
+    if (found && !needs_load) refuse(std::string(err::kStoreUndeclaredKey));
+    if (!found && !is_known_absent(store, key)) look_at_absent_inside(store, key);
     if (needs_load && !WriteBasis(server_, store, key).can_do_without_load(access))
       refuse(kMustLoadAgain);
   } else if (server_.replication.is_replica.load()) {
     refuse_on_replica(key);
   } else if (needs_load || !answer_from_outbox(store, key)) {
-    load(store, access, key, needs_load);
+    load(store, access, key, needs_load || found);
   }
+}
+
+bool StoreGate::is_only_reported(const Store& store, const Key& key) const {
+  return store.mirror != nullptr && keys_.at(key).peek(0, key) &&
+         store.mirror->knowledge_of(key, true) == Mirror::Knowledge::kReported;
+}
+
+// Whether a key in a mirror's memory must be compared with its row first. That may change the key,
+// so it waits while writes are paused.
+bool StoreGate::must_reload(Store& store, const Key& key) {
+  constexpr int64_t kLookMs = 10;
+  if (store.mirror == nullptr ||
+      store.mirror->knowledge_of(key, true) == Mirror::Knowledge::kKnown ||
+      change_for_miss(server_.shards.of(key.position).outbox, key.bytes, keys_.now_ms()))
+    return false;
+  if (is_inner_) return is_undeclared(key) && !is_only_reported(store, key);
+  if (!only_reads()) return true;
+  if (is_only_reported(store, key)) return !pauses_loads();
+  if (!server_.pauses_writes(now_ms_)) return true;
+  fetches_.wait_until(store.next_change(), now_ms_ + kLookMs);
+  return false;
+}
+
+bool StoreGate::is_known_absent(const Store& store, const Key& key) const {
+  return store.mirror != nullptr &&
+         store.mirror->knowledge_of(key, false) == Mirror::Knowledge::kKnown &&
+         server_.shards.of(key.position).outbox.unsent(key.bytes) == nullptr;
 }
 
 void StoreGate::refuse_on_replica(const Key& key) {
@@ -245,6 +263,11 @@ void StoreGate::load(Store& store, const KeyAccess& access, const Key& key, bool
     shard.fetches.cancel(key.bytes);
     asked = ask(false);
   }
+  // F8. The mirror keeps the key of a hot row within the bound, so a read borrows nothing.
+  const bool is_in_vain = !asked.error.empty() || (asked.answer && asked.answer->is_outdated);
+  if (is_in_vain && only_reads() && is_only_reported(store, key)) return;
+  if (!asked.error.empty() && replaces_key && only_reads() && store.misses_on_error.load())
+    invalidate_key(server_, key);
   // With `store-on-error miss`, the key is shown as absent. The store will report no change that
   // corrects this, so clients must not cache it.
   if (!asked.error.empty() && store.source.follows && store.misses_on_error.load())
@@ -256,15 +279,8 @@ void StoreGate::load(Store& store, const KeyAccess& access, const Key& key, bool
 // A row that has expired while the request waited for it still serves that request.
 void StoreGate::take_answer(const Store& store, const Key& key, FetchPointer fetch,
                             bool replaces_key) {
-  const StoreRow* row = &fetch->row;
-  const bool is_stored = row->kind != StoreRow::Kind::kAbsent;
-  if (const RowChange* const pending = fetch->pending.get()) {
-    // A store that takes whole rows will insert all that the entry has. So will a table whose new
-    // row has got its defaults (O21).
-    const bool inserts_all = !store.takes_parts || pending->scope == RowChange::Scope::kCreate;
-    row = !is_stored && inserts_all ? &pending->row
-                                    : &laid_over_.emplace_front(pending->laid_over(*row));
-  }
+  const StoreRow* row = &row_with_pending(store, *fetch, laid_over_);
+  const bool is_stored = fetch->row.kind != StoreRow::Kind::kAbsent;
   const int64_t waited_ms = is_stored ? fetches_.waited_ms(*fetch, now_ms_) : 0;
   const int64_t expiry_ms =
       row->expiry_ms == kNoExpiry ? kNoExpiry : std::max(row->expiry_ms, keys_.now_ms());
@@ -293,11 +309,8 @@ void StoreGate::note_use(const Answer& answer) {
   Shard& shard = server_.shards.of(key.position);
   shard.fetches.note_use(answer.fetch);
   if (answer.fetch->pending != nullptr) mark_entry_stale(shard, key);
-  if (const Found found = answer.replaces_key ? shard.keyspace.peek(0, key) : Found()) {
-    const MaterializedEntry whole(shard.keyspace, *found.entry);
-    if (answer.row == nullptr || !whole || !has_value_of(*whole, *answer.row, keys_.now_ms()))
-      invalidate_key(server_, key);
-  }
+  if (answer.replaces_key) remove_unless_equal(server_, *answer.store, key, answer.row);
+  if (answer.store->mirror != nullptr) answer.store->mirror->note_loaded(key);
   if (WriteBasis::matters_to(*answer.store))
     WriteBasis(server_, *answer.store, key).note_load(*answer.fetch, answer.row, !only_reads());
   if (answer.fetch->is_outdated) outdated_.emplace_back(key.bytes);
@@ -319,16 +332,15 @@ bool StoreGate::insert_answers() {
             change_for_miss(outbox, each.key.bytes, keys_.now_ms()) == nullptr);
   });
   if (answers_.empty()) return true;
-  const bool awaits_tier =
-      server_.maps.tiered() != 0 && server_.pauses.now().has_any_of(kMemoryPauses);
-  const bool is_paused =
-      only_reads() && (server_.pauses_writes(now_ms_) ||
-                       server_.pauses.has(PauseReason::kIndexBehind) || awaits_tier);
+  const bool is_paused = only_reads() && pauses_loads();
   const Bytes error =
       is_paused ? Bytes() : admit_rows(server_, attempt_.request.session, keys_, store_keys_);
   if (!error.empty() && !only_reads()) return refuse(std::string(error)), false;
-  const bool lends = is_paused || !error.empty();
   for (const Answer& answer : answers_) {
+    const Mirror* const mirror = answer.store->mirror;
+    const bool is_beyond_mirror =
+        mirror && mirror->is_full() && !answer.replaces_key && only_reads();
+    const bool lends = is_paused || !error.empty() || is_beyond_mirror;
     Keyspace& keyspace = keys_.at(answer.key);
     if (keyspace.peek(0, answer.key)) continue;  // it equals its row, or is named twice
     if (!(lends ? insert_temporary_row : keep_row)(server_, keys_, answer.key, *answer.row,
@@ -338,6 +350,15 @@ bool StoreGate::insert_answers() {
     keyspace.maps().just_loaded.insert(answer.key.position);
   }
   return true;
+}
+
+// A mirror must load what has found no room.
+void StoreGate::note_lost_rows() {
+  for (const auto& [key, row, expiry_ms, fetch, store, replaces_key] : answers_) {
+    if (store->mirror != nullptr &&
+        (!keys_.at(key).peek(0, key) || std::ranges::count(lent_, key.bytes) > 0))
+      store->mirror->note_lost(key);
+  }
 }
 
 // O18. EXEC gets this error from the command itself. False: the request is refused.

@@ -22,6 +22,7 @@
 #include "executor/stores/write_turns.h"
 #include "executor/waits/request_wait.h"
 #include "keyspace/maps/shard_maps.h"
+#include "server_state/mirror.h"
 
 namespace cobnut {
 
@@ -29,6 +30,8 @@ namespace cobnut {
 // REQUIRES: store.guards_hits is true.
 inline bool serves_hit(const Server& server, const Store& store, const Key& key, int64_t now_ms) {
   return store.is_open(server.replication.role_epoch.load(), now_ms) &&
+         (store.mirror == nullptr ||
+          store.mirror->knowledge_of(key, true) == Mirror::Knowledge::kKnown) &&
          (store.source.write != StoreWrite::kThrough ||
           server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
 }
@@ -85,6 +88,9 @@ class StoreGate {
   void wait_until_open(Store& store);
   void refuse_on_replica(const Key& key);
   void look_at_value(Store& store, const KeyAccess& access, const Key& key);
+  bool must_reload(Store& store, const Key& key);
+  bool is_known_absent(const Store& store, const Key& key) const;
+  bool is_only_reported(const Store& store, const Key& key) const;
   bool answer_from_outbox(const Store& store, const Key& key);
   void load(Store& store, const KeyAccess& access, const Key& key, bool replaces_key);
   void look_at_absent_inside(const Store& store, const Key& key);
@@ -93,9 +99,11 @@ class StoreGate {
   void refuse(std::string error);
   void note_use(const Answer& answer);
   bool insert_answers();
+  void note_lost_rows();
   bool keeps_numbers();
   void take_tickets();
   bool only_reads() const;
+  bool pauses_loads() const;  // if so, a read only borrows its rows
 
   const AdmissionRequest& attempt_;
   Server& server_;

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "server_state/mirror.h"
 #include "store/takeover.h"
 
 namespace cobnut::store {
@@ -49,7 +50,9 @@ void PendingDrops::carry_out(StoreContext& context, uint64_t role_epoch) {
     size_t first = keys_.size() - 1;
     const size_t index = shard_at(first);
     while (first > 0 && keys_.size() - first < kSliceKeys && shard_at(first - 1) == index) first--;
-    const auto drop = [&](Shard& shard, MapNumber map, Effects*) { drop_slice(shard, map, first); };
+    const auto drop = [&](Shard& shard, MapNumber map, Effects*) {
+      drop_slice(context.store, shard, map, first);
+    };
     if (!context.change_own_shard(index, role_epoch, drop)) return;
     keys_.resize(first);
   }
@@ -57,7 +60,7 @@ void PendingDrops::carry_out(StoreContext& context, uint64_t role_epoch) {
 }
 
 // A map with a longer prefix may own some of the keys.
-void PendingDrops::drop_slice(Shard& shard, MapNumber map, size_t first) {
+void PendingDrops::drop_slice(const Store& store, Shard& shard, MapNumber map, size_t first) {
   const Keyspace& keyspace = shard.keyspace;
   const std::span<const Pending> slice = std::span(keys_).subspan(first);
   for (const Pending& each : slice) keyspace.prefetch_line(0, each.position);
@@ -67,7 +70,7 @@ void PendingDrops::drop_slice(Shard& shard, MapNumber map, size_t first) {
   }
   for (const Pending& each : slice) {
     const Key key(Bytes(names_).substr(each.begin, each.size), each.position);
-    if (keyspace.map_table().match(0, key.bytes) == map) drop_row(shard, key);
+    if (keyspace.map_table().match(0, key.bytes) == map) report_row(store, shard, key);
   }
 }
 
@@ -135,6 +138,7 @@ bool StoreFollower::round() {
       std::exchange(role_epoch_, role_epoch) != role_epoch) {
     stream_.close();
     context_.has_stream.store(false);
+    if (store_.mirror != nullptr) store_.mirror->set_has_stream(false);
     shown_as_of_ms_.store(kNone);
     next_open_ms_ = 0;
     want_reset("this node has begun to serve the map");
@@ -144,7 +148,7 @@ bool StoreFollower::round() {
     want_reset("max-stale has changed");
 
   const bool leads = server_.leads(monotonic_clock_ms());
-  if (leads && reset_cause_.empty() && drops_.empty()) read_stream();
+  if (leads && reset_cause_.empty() && drops_.empty() && !awaits_mirror()) read_stream();
   if (leads && reset_cause_.empty() && drop_keys()) extend_freshness();
   look_for_reset();
   const bool may_have_clients = leads || resets_.get() > 0;
@@ -157,6 +161,10 @@ bool StoreFollower::round() {
   return true;
 }
 
+bool StoreFollower::awaits_mirror() const {
+  return store_.mirror != nullptr && store_.mirror->is_busy();
+}
+
 void StoreFollower::sleep(bool is_stalled) {
   const int64_t now_ms = monotonic_clock_ms();
   int64_t until_ms = now_ms + (is_stalled ? kStalledSleepMs : kFollowerSleepMs);
@@ -165,8 +173,9 @@ void StoreFollower::sleep(bool is_stalled) {
     const MutexLock lock(mutex_);
     until_ms = std::min({until_ms, store_.freshness.until_ms(), schedule_.next_due_ms()});
   }
-  pollfd wanted[] = {{.fd = wake_fd_, .events = POLLIN},
-                     {.fd = is_stalled ? -1 : stream_.socket(), .events = POLLIN}};
+  pollfd wanted[] = {
+      {.fd = wake_fd_, .events = POLLIN},
+      {.fd = is_stalled || awaits_mirror() ? -1 : stream_.socket(), .events = POLLIN}};
   poll(wanted, std::size(wanted), static_cast<int>(std::max<int64_t>(until_ms - now_ms, 0)));
   if (eventfd_t wakeups = 0; wanted[0].revents != 0) eventfd_read(wake_fd_, &wakeups);
 }
@@ -248,7 +257,15 @@ bool StoreFollower::drop_keys() {
     drops_.add(*key);
   for (const std::string& key : std::exchange(outdated_, {})) drops_.add(key);
   lock.unlock();
+  const bool marks = store_.mirror != nullptr && !drops_.empty();
   drops_.carry_out(context_, role_epoch_);
+  if (marks) {
+    if (reloads_.empty() || reloads_.back().as_of_ms != confirmed_ms_ ||
+        !reloads_.back().syncs.empty())
+      reloads_.push_back({.as_of_ms = confirmed_ms_});
+    reloads_.back().marked = store_.mirror->marked();
+    context_.mirror_thread.wake();
+  }
   return drops_.empty();
 }
 
@@ -257,15 +274,29 @@ void StoreFollower::extend_freshness() {
   ASSERT(drops_.empty() && reset_cause_.empty());
   if (has_pong_) confirmed_ms_ = std::max(confirmed_ms_, pinged_ms_);
   if (expires_keys_.load()) confirmed_ms_ = monotonic_clock_ms();
+  const std::vector<SignalPointer> done = take_finished_syncs();
+  const int64_t reloaded_ms = reloads_.empty() ? kNone : reloads_.front().as_of_ms;
   MutexLock lock(mutex_);
-  const int64_t of_keys_ms = std::min(confirmed_ms_, schedule_.as_of_ms());
+  const int64_t of_keys_ms = std::min({confirmed_ms_, reloaded_ms, schedule_.as_of_ms()});
   lock.unlock();
   shown_as_of_ms_.store(of_keys_ms);
   has_warned_ = false;
   store_.freshness.extend(role_epoch_, std::min(of_keys_ms, repeated_reset_ms_));
   store_.note_change();
-  if (!std::exchange(has_pong_, false)) return;
-  for (const SignalPointer& synced : std::exchange(syncs_, {})) synced->fire();
+  for (const SignalPointer& synced : done) synced->fire();
+}
+
+// In a mirror, a PONG counts when the loads of the reports before it are done (F11).
+std::vector<SignalPointer> StoreFollower::take_finished_syncs() {
+  std::vector<SignalPointer> done;
+  if (std::exchange(has_pong_, false)) {
+    std::ranges::move(std::exchange(syncs_, {}),
+                      std::back_inserter(reloads_.empty() ? done : reloads_.back().syncs));
+  }
+  for (; !reloads_.empty() && reloads_.front().marked <= store_.mirror->settled();
+       reloads_.pop_front())
+    std::ranges::move(reloads_.front().syncs, std::back_inserter(done));
+  return done;
 }
 
 // ---- resets
@@ -278,7 +309,8 @@ void StoreFollower::look_for_reset() {
   } else if (repeated_reset_ms_ <= bound_ms) {
     want_reset("a reset is repeated for values that the application has set late", false);
   } else if (store_.freshness.until_ms() <= now_ms) {
-    want_reset("some keys could not be dropped in time");
+    want_reset(reloads_.empty() ? "some keys could not be dropped in time"
+                                : "some rows could not be loaded in time");
   }
   MutexLock lock(mutex_);
   const bool has_overflowed = schedule_.has_overflowed();
@@ -292,19 +324,9 @@ void StoreFollower::want_reset(Bytes cause, bool is_repeated) {
   repeats_reset_ |= is_repeated;
 }
 
-// It changes no key, so it need not wait while writes are paused. Each request that has passed the
-// gate has unlocked its shards before near caches are told, so no reply comes after that message.
+// It changes no key, so it need not wait while writes are paused.
 bool StoreFollower::warn_clients() {
-  if (has_warned_) return true;
-  const auto warn = [](Shard& shard, MapNumber map, Effects*) {
-    shard.fetches.outdate_map(map);
-    shard.watches.mark_map(map);
-  };
-  for (size_t i = 0; i < server_.shards.size(); i++) {
-    if (!context_.with_own_shard(i, warn)) return false;
-  }
-  server_.tracking.invalidate_all();
-  return has_warned_ = true;
+  return has_warned_ = has_warned_ || warn_clients_of_map(context_);
 }
 
 // F10: the keys with an outbox entry count as reported. False: it could not finish.
@@ -330,8 +352,14 @@ bool StoreFollower::drop_written_keys() {
 
 // False: it could not finish.
 bool StoreFollower::reset() {
-  if (!drop_all_rows(context_, role_epoch_) || !drop_written_keys()) return false;
   const bool has_stream = stream_.has_begun();
+  if (store_.mirror != nullptr) {
+    store_.mirror->reset();  // F14
+    store_.mirror->set_has_stream(has_stream);
+  } else if (!drop_all_rows(context_, role_epoch_)) {
+    return false;
+  }
+  if (!drop_written_keys()) return false;
   // F9: a reset that will be repeated stands for all second drops. The repetition does not.
   const bool is_first = std::exchange(repeats_reset_, false) || !has_stream;
   DropSchedule old;  // it is freed outside of the mutex
@@ -346,6 +374,7 @@ bool StoreFollower::reset() {
   resets_.add();
   extend_freshness();
   context_.has_stream.store(has_stream);
+  context_.mirror_thread.wake();
   return true;
 }
 

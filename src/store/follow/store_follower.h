@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <set>
 #include <string>
 #include <vector>
@@ -35,7 +36,7 @@ class PendingDrops {
     Position position;
     size_t begin, size;  // in names_
   };
-  void drop_slice(Shard& shard, MapNumber map, size_t first);
+  void drop_slice(const Store& store, Shard& shard, MapNumber map, size_t first);
 
   std::string names_;
   std::vector<Pending> keys_;
@@ -63,7 +64,15 @@ class StoreFollower {
  private:
   static constexpr int64_t kNone = DropSchedule::kNone;
 
+  // Reported keys that a mirror has yet to load. Until then memory is no fresher than `as_of_ms`.
+  struct Reloads {
+    uint64_t marked = 0;  // as Mirror::marked()
+    int64_t as_of_ms = 0;
+    std::vector<SignalPointer> syncs = {};
+  };
+
   bool round();
+  bool awaits_mirror() const;
   void sleep(bool is_stalled);
 
   void tend_stream();
@@ -74,6 +83,7 @@ class StoreFollower {
 
   bool drop_keys();
   void extend_freshness();
+  std::vector<SignalPointer> take_finished_syncs();
 
   void look_for_reset();
   void want_reset(Bytes cause, bool is_repeated = true);
@@ -101,6 +111,7 @@ class StoreFollower {
   // the follower's thread; times are monotonic
   ChangeStream stream_{context_.program};
   PendingDrops drops_;
+  std::deque<Reloads> reloads_;  // at most one for each PONG within max-stale
   std::string reported_key_;
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t max_stale_ms_ = 0;

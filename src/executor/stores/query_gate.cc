@@ -1,0 +1,82 @@
+#include "executor/stores/query_gate.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "server_state/mirror.h"
+
+namespace cobnut {
+namespace {
+
+std::string not_whole(const Store& store) {
+  return "STORE map '" + printable(store.name) + "' is not whole: ";
+}
+
+std::string progress_of(const MirrorStats& stats) {
+  const MirrorState state =
+      stats.state == MirrorState::kWhole ? MirrorState::kFilling : stats.state;
+  return std::string(kMirrorStateNames[static_cast<size_t>(state)]) + ", " +
+         std::to_string(stats.compared_keys) + " keys compared, " +
+         std::to_string(stats.scanned_rows) + " rows scanned" +
+         (stats.cause.empty() ? "" : ": " + printable(stats.cause));
+}
+
+}  // namespace
+
+QueryGate::~QueryGate() {
+  if (const Store* const store = first_with_loss())
+    task_.fail(not_whole(*store) + "keys have left memory during the query");
+}
+
+void QueryGate::pass(const std::vector<StorePointer>& stores) {
+  mirrors_.clear();
+  for (const StorePointer& store : stores) {
+    if (task_.server.replication.is_replica.load()) {
+      if (store->source.follows) task_.fail(std::string(err::kStoreOnReplica));
+      continue;
+    }
+    await_open(*store);
+    if (store->mirror != nullptr) await_whole(store);
+  }
+}
+
+void QueryGate::await_open(Store& store) {
+  constexpr int64_t kOpenMostMs = 10'000;
+  const uint64_t role_epoch = task_.server.replication.role_epoch.load();
+  const int64_t until_ms = monotonic_clock_ms() + kOpenMostMs;
+  const auto is_open = [&] { return store.is_open(role_epoch, monotonic_clock_ms()); };
+  while (!is_open()) {
+    const SignalPointer change = store.next_change();
+    if (is_open() || (task_.may_yield() && task_.await(*change, until_ms))) continue;
+    return task_.fail(
+        std::string(store.takes_over(role_epoch) ? err::kStoreTakesOver : err::kStoreTooStale));
+  }
+}
+
+// It gives up well before the task's timeout, whose error would not tell the progress.
+void QueryGate::await_whole(const StorePointer& store) {
+  constexpr int64_t kWholeMostMs = 2000;
+  const Mirror& mirror = *store->mirror;
+  const int64_t now_ms = monotonic_clock_ms();
+  const int64_t until_ms = now_ms + std::min(kWholeMostMs, (task_.deadline_ms() - now_ms) / 2);
+  while (task_.ok()) {
+    const SignalPointer change = store->next_change();
+    const uint64_t losses = mirror.losses();
+    if (mirror.is_whole()) return void(mirrors_.emplace_back(store, losses));
+    if (!task_.may_yield() || monotonic_clock_ms() >= until_ms)
+      return task_.fail(not_whole(*store) + progress_of(mirror.stats()));
+    store->wake();
+    task_.await(*change, until_ms);
+  }
+}
+
+const Store* QueryGate::first_with_loss() const {
+  for (const auto& [store, losses] : mirrors_) {
+    if (store->mirror->losses() != losses) return store.get();
+  }
+  return nullptr;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,39 @@
+// What StoreGate is for one key, this is for a task that reads many keys of a map: it waits until
+// the map may be served. A mirror must also be whole, and stay so until the task has read its keys
+// (F13). Owner: the thread of the task.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "executor/tasks/task.h"
+
+namespace cobnut {
+
+// Whether some key may have this prefix, and that of the store's map.
+inline bool may_cover(Bytes prefix, const Store& store) {
+  const Bytes map = prefix_of_map(store.name);
+  return prefix.starts_with(map) || map.starts_with(prefix);
+}
+
+class QueryGate {
+ public:
+  explicit QueryGate(Task& task) : task_(task) {}
+  ~QueryGate();  // It fails the task if has_lost_keys().
+  QueryGate(const QueryGate&) = delete;
+  QueryGate& operator=(const QueryGate&) = delete;
+
+  void pass(const std::vector<StorePointer>& stores);                  // or it fails the task
+  bool has_lost_keys() const { return first_with_loss() != nullptr; }  // since the last pass()
+
+ private:
+  void await_open(Store& store);
+  void await_whole(const StorePointer& store);
+  const Store* first_with_loss() const;
+
+  Task& task_;
+  std::vector<std::pair<StorePointer, uint64_t>> mirrors_;  // each with its Mirror::losses()
+};
+
+}  // namespace cobnut

@@ -1,0 +1,179 @@
+#include "store/follow/mirror_batch.h"
+
+#include <algorithm>
+#include <forward_list>
+#include <utility>
+
+#include "base/clock.h"
+#include "executor/eviction/eviction_round.h"
+#include "executor/stores/write_basis.h"
+
+namespace cobnut::store {
+
+std::vector<Key> sorted_keys(std::span<const std::string> names) {
+  std::vector<Key> keys(names.begin(), names.end());
+  std::ranges::sort(keys, {}, &Key::position);
+  keys.erase(std::ranges::unique(keys, {}, &Key::bytes).begin(), keys.end());
+  return keys;
+}
+
+// A client's write may cancel a load.
+bool MirrorBatch::run(StoreLoader& loader, StoreLink& link, std::span<const std::string> names) {
+  constexpr int kAttemptsMax = 8;
+  std::vector<Key> keys = sorted_keys(names);
+  for (int attempt = 1; !keys.empty(); attempt++, keys = std::exchange(cancelled_, {})) {
+    is_last_attempt_ = attempt == kAttemptsMax;
+    const bool has_begun = begin_loads(keys);
+    std::vector<FetchPointer> fetches;
+    for (const Load& load : loads_) {
+      if (load.fetch != nullptr) fetches.push_back(load.fetch);
+    }
+    if (!fetches.empty()) loader.ask(link, fetches);  // Commands may have joined them.
+    for (const FetchPointer& fetch : std::exchange(fetches, {})) row_bytes += fetch->row.bytes();
+    cold_.load();
+    if (!has_begun || !apply_loads()) return false;
+  }
+  return true;
+}
+
+// During a reset no load may begin (F4).
+bool MirrorBatch::is_current(int64_t now_ms) const {
+  return store_.is_open(role_epoch_, now_ms) && mirror_.resets() == resets_ &&
+         server_.replication.role_epoch.load() == role_epoch_ && !context_.stops.load();
+}
+
+bool MirrorBatch::begin_loads(std::span<const Key> keys) {
+  loads_.clear();
+  cold_.clear();
+  bool has_all = true;
+  const auto begin = [&](Shard& shard, const Key& key) {
+    const Keyspace& keyspace = shard.keyspace;
+    has_all = has_all && is_current(keyspace.clock_ms());
+    if (!has_all || !mirror_.begin_load(key)) return;
+    FetchPointer& fetch = loads_.emplace_back(Load{key, nullptr}).fetch;
+    if (!mirror_.keeps(key) || change_for_miss(shard.outbox, key.bytes, keyspace.now_ms())) return;
+    fetch = std::make_shared<Fetch>(key.bytes, keyspace.clock_ms(), role_epoch_);
+    fetch->wanted_until_ms.store(keyspace.clock_ms() + store_.timeout_ms.load());
+    prepare_reload(store_, shard, key, *fetch);
+    shard.fetches.outdate(key.bytes);
+    shard.fetches.add(fetch);
+    const Entry* const entry = server_.tier != nullptr ? keyspace.reader(0).find(key) : nullptr;
+    if (entry != nullptr) cold_.add(keyspace, *entry);
+  };
+  return for_each_locked(context_, keys, begin) && has_all;
+}
+
+// A slice runs on a loop, since admission reads the options.
+bool MirrorBatch::apply_loads() {
+  constexpr size_t kSliceRows = 100;
+  for (std::span<const Load> left = loads_; !left.empty();) {
+    if (!is_current(monotonic_clock_ms())) return false;
+    const std::span<const Load> slice = left.first(std::min(left.size(), kSliceRows));
+    std::vector<Shard*> shards;
+    for (const Load& load : slice) {
+      Shard* const shard = &server_.shards.of(load.key.position);
+      if (shards.empty() || shards.back() != shard) shards.push_back(shard);
+    }
+    bool is_applied = false;
+    const auto on_loop = [&](Effects* effects) {
+      is_applied = apply_slice(slice, shards, effects);
+    };
+    post_with_shards(server_, shards, on_loop).wait();
+    if (is_applied) {
+      left = left.subspan(slice.size());
+    } else {
+      context_.mirror_thread.wait_for(std::chrono::milliseconds(1));
+    }
+  }
+  return true;
+}
+
+// False: writes have to wait.
+bool MirrorBatch::apply_slice(std::span<const Load> slice, std::span<Shard* const> shards,
+                              Effects* effects) {
+  const Keyspace& first = shards[0]->keyspace;
+  const bool awaits_index = server_.pauses.has(PauseReason::kIndexBehind) &&
+                            !server_.search->keeps_up_with(slice[0].key.bytes);
+  if (!is_current(first.clock_ms()) || !server_.leads(first.clock_ms()) || awaits_index ||
+      server_.pauses_writes(first.clock_ms()) || server_.pauses.now().has_any_of(kMemoryPauses))
+    return false;
+  is_crowded_ = crowds_out_others();
+  const ShardSet held(server_.shards, shards);
+  Keys keys(server_.shards, 0, first.now_ms(), &held, effects);
+  for (const Load& load : slice) {
+    if (mirror_.awaits_load(load.key)) apply(keys, load);
+    Shard& shard = server_.shards.of(load.key.position);
+    const bool is_unshared = load.fetch.use_count() == 2;  // only this batch and the shard have it
+    if (is_unshared && shard.fetches.find(load.key.bytes) == load.fetch)
+      shard.fetches.cancel(load.key.bytes);
+    shard.publish_memory();
+  }
+  return true;
+}
+
+// An outdated answer counts too: it is newer than the report for which it was asked (F11).
+void MirrorBatch::apply(Keys& keys, const Load& load) {
+  const auto& [key, fetch] = load;
+  Shard& shard = server_.shards.of(key.position);
+  if (!mirror_.keeps(key)) {
+    if (server_.stores.of_key(0, key.bytes) == &store_) drop_row(shard, key);
+    return mirror_.end_load(key);
+  }
+  const auto if_live = [&](const StoreRow& row) {
+    return row.makes_key(keys.now_ms()) ? &row : nullptr;
+  };
+  if (const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys.now_ms()))
+    return keys.peek(key) ? mirror_.end_load(key) : put(keys, key, if_live(unsent->row));  // O2
+  if (fetch == nullptr || (!fetch->is_outdated && shard.fetches.find(key.bytes) != fetch))
+    return is_last_attempt_ ? void(drop_row(shard, key)) : cancelled_.push_back(key);
+  if (!fetch->error.empty()) return fail(key, MirrorState::kFailing, fetch->error);
+  std::forward_list<StoreRow> laid_over;
+  const StoreRow* const row = if_live(row_with_pending(store_, *fetch, laid_over));
+  shard.fetches.note_use(fetch);
+  if (fetch->pending != nullptr) mark_entry_stale(shard, key);
+  if (WriteBasis::matters_to(store_))
+    WriteBasis(server_, store_, key).note_load(*fetch, row, false);
+  put(keys, key, row);
+}
+
+// `row` is nullptr if there is none.
+void MirrorBatch::put(Keys& keys, const Key& key, const StoreRow* row) {
+  const bool is_new = !keys.peek(key);
+  if (!is_new) remove_unless_equal(server_, store_, key, row);
+  if (row == nullptr || (!is_new && keys.peek(key))) return mirror_.end_load(key);
+  if (is_new && is_crowded_)
+    return fail(key, MirrorState::kFull,
+                "mirrors and indexes leave a tenth of maxmemory to other keys");
+  Bytes error = admit_rows(server_, nullptr, keys, {&key, 1});
+  if (error.empty() && !keep_row(server_, keys, key, *row, row->expiry_ms))
+    error = err::kOutOfMemory;
+  if (error.empty()) return mirror_.end_load(key);
+  fail(key, error.starts_with("OOM") ? MirrorState::kFull : MirrorState::kFailing, error);
+}
+
+// A table that is too large must not make the server refuse all other writes.
+bool MirrorBatch::crowds_out_others() const {
+  const uint64_t most = own_limit(server_) == 0 ? UINT64_MAX : data_limit(server_) / 10 * 9;
+  const uint64_t used = server_.budget.used();
+  if (used < most) return false;
+  uint64_t movable = 0;
+  for (const Shard* shard : server_.shards) movable += shard->entry_bytes.get();
+  for (MapNumber map = 0; map < kMapNumbers; map++) {
+    const Store* const store = server_.stores.of(map);
+    if (store == nullptr || store->mirror == nullptr || server_.maps.in_force()[map].is_tiered)
+      continue;
+    for (const Shard* shard : server_.shards)
+      movable = beyond(movable, shard->keyspace.maps().stats(map).bytes.get());
+  }
+  return beyond(used, movable) >= most;
+}
+
+// A reported key leaves as in any followed map, so that the bound holds for near caches.
+void MirrorBatch::fail(const Key& key, MirrorState why, Bytes error) {
+  if (trouble == MirrorState::kWhole) mirror_.set_trouble(trouble = why, std::string(error));
+  failed.emplace_back(key.bytes);
+  if (mirror_.knowledge_of(key, true) == Mirror::Knowledge::kReported)
+    remove_unless_equal(server_, store_, key, nullptr);
+}
+
+}  // namespace cobnut::store

@@ -1,0 +1,76 @@
+// Loads some marked keys of a mirror with one query, and makes memory equal to their rows. Its
+// fetches stand in the shards' tables as those of commands do, so the same rules cancel and outdate
+// them (O3). Owner: the mirror's thread.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "executor/tier/read_ahead.h"
+#include "server_state/mirror.h"
+#include "store/store_loader.h"
+
+namespace cobnut::store {
+
+// The keys in the order of their shards, each once.
+std::vector<Key> sorted_keys(std::span<const std::string> names);
+
+// Calls f(Shard&, const Key&) for each of these sorted keys, and locks a shard once for many of
+// them. False: the store is no longer in force.
+template <typename F>
+bool for_each_locked(StoreContext& context, std::span<const Key> keys, F f) {
+  constexpr size_t kSliceKeys = 256;
+  const auto shard_of_next = [&] { return context.server.shards.index_of(keys[0].position); };
+  while (!keys.empty()) {
+    const size_t index = shard_of_next();
+    const auto slice = [&](Shard& shard, MapNumber, Effects*) {
+      for (size_t i = 0; i < kSliceKeys && !keys.empty() && shard_of_next() == index; i++) {
+        f(shard, keys[0]);
+        keys = keys.subspan(1);
+      }
+    };
+    if (!context.with_own_shard(index, slice)) return false;
+  }
+  return true;
+}
+
+class MirrorBatch {
+ public:
+  MirrorBatch(StoreContext& context, uint64_t role_epoch, uint64_t resets)
+      : context_(context), role_epoch_(role_epoch), resets_(resets) {}
+
+  // True: each key has its row, or is among `failed`. False: the map is shut, or was reset.
+  bool run(StoreLoader& loader, StoreLink& link, std::span<const std::string> names);
+
+  std::vector<std::string> failed;  // They keep their marks, and are not served.
+  MirrorState trouble = MirrorState::kWhole;
+  size_t row_bytes = 0;
+
+ private:
+  struct Load {
+    Key key;
+    FetchPointer fetch;  // nullptr: the database need not be asked
+  };
+
+  bool is_current(int64_t now_ms) const;
+  bool begin_loads(std::span<const Key> keys);
+  bool apply_loads();
+  bool apply_slice(std::span<const Load> slice, std::span<Shard* const> shards, Effects* effects);
+  void apply(Keys& keys, const Load& load);
+  void put(Keys& keys, const Key& key, const StoreRow* row);
+  bool crowds_out_others() const;
+  void fail(const Key& key, MirrorState why, Bytes error);
+
+  StoreContext& context_;
+  Server& server_ = context_.server;
+  Store& store_ = context_.store;
+  Mirror& mirror_ = *store_.mirror;
+  const uint64_t role_epoch_, resets_;
+  std::vector<Load> loads_;
+  std::vector<Key> cancelled_;
+  bool is_last_attempt_ = false, is_crowded_ = false;
+  ReadAhead cold_;
+};
+
+}  // namespace cobnut::store
