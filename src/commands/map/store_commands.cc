@@ -54,6 +54,18 @@ void reply_follow(Reply& reply, const FollowStats& stats) {
   reply_cause(reply, "stream-error", stats.stream_error);
 }
 
+constexpr size_t kMirrorFields = 5;
+
+void reply_mirror(Reply& reply, const MirrorStats& stats) {
+  reply.bulk("mirror");
+  reply.bulk(kMirrorStateNames[static_cast<size_t>(stats.state)]);
+  const Figure figures[] = {{"mirror-compared", stats.compared_keys},
+                            {"mirror-scanned", stats.scanned_rows},
+                            {"mirror-pending", stats.pending_keys}};
+  reply_figures(reply, figures);
+  reply_cause(reply, "mirror-cause", stats.cause);
+}
+
 void reply_store(Context& cx, MapNumber map) {
   const std::string* oldest = nullptr;
   const int64_t now_ms = cx.keys.shards()[0]->keyspace.clock_ms();
@@ -78,7 +90,8 @@ void reply_store(Context& cx, MapNumber map) {
                             {"oldest-ms", static_cast<uint64_t>(now_ms - since_ms)},
                             {"set-aside", stats.set_aside}};
   Reply& reply = cx.reply;
-  reply.map(std::size(figures) + 4 + (stats.follow ? kFollowFields : 0));
+  reply.map(std::size(figures) + 4 + (stats.follow ? kFollowFields : 0) +
+            (stats.mirror ? kMirrorFields : 0));
   reply.bulk("state");
   reply.bulk(stats.is_fenced ? "fenced" : stats.is_up ? "up" : "away");
   reply_cause(reply, "last-error", stats.last_error);
@@ -92,6 +105,7 @@ void reply_store(Context& cx, MapNumber map) {
     reply.bulk(reason);
   }
   if (stats.follow) reply_follow(reply, *stats.follow);
+  if (stats.mirror) reply_mirror(reply, *stats.mirror);
 }
 
 bool drop_key(Context& cx, const Key& key) {
