@@ -27,6 +27,16 @@ uint64_t seconds_up(int64_t ms) {
   return static_cast<uint64_t>(std::max<int64_t>(ms, 1) + 999) / 1000;
 }
 
+// Empty: the archive has all of this term, which has ended.
+std::string cause_of_gap(Term& term, const Status& written) {
+  const Term::State state = term.update();
+  if (!written.ok()) return written.error();
+  if (state.end_reason == EndReason::kBroken)
+    return "the AOF is interrupted, or the clock was set back";
+  const bool is_unsent = !term.archived() && state.acknowledged.end.offset.file != 0;
+  return is_unsent ? "this master has stepped down before its first base" : "";
+}
+
 }  // namespace
 
 Archiver::Archiver(Server& server, aof::AofManager& log, aof::ChangeFeed& feed)
@@ -145,12 +155,10 @@ void Archiver::run() {
     const Status written = write_history(*current);
     current->end(EndReason::kBroken);
     current->tail().release_all();
-    if (!written.ok() || current->update().end_reason == EndReason::kBroken) {
+    if (const std::string cause = cause_of_gap(*current, written); !cause.empty()) {
       health_.gaps++;
       log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
-                   current->name().c_str(),
-                   written.ok() ? "the AOF is interrupted, or the clock was set back"
-                                : written.error().c_str());
+                   current->name().c_str(), cause.c_str());
     }
     if (!written.ok() && !thread_.is_stopping()) health_.fail(Health::kHistory, written.error());
     backoff_ms =

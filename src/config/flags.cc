@@ -184,6 +184,11 @@ void check_log_name(ConfigLoader& loader) {
 
 // Takes the flags of --list-archive and --restore. Their URL becomes the option archive-url.
 void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoader& loader) {
+  for (const Flag& flag : flags) {
+    if ((flag.name == "list-archive" || flag.name == "restore") && flag.values.size() > 1)
+      loader.problems.push_back("--" + flag.name +
+                                ": takes one URL; a configuration file comes first");
+  }
   const auto take = [&](const std::string& name) {
     std::string value;
     const size_t taken = std::erase_if(flags, [&](const Flag& flag) {

@@ -28,9 +28,10 @@ struct PrunePlan {
     needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
   }
 
-  // Its master may still run, and want to keep it for longer than this one.
+  // A history may be another master's, who wants to keep it for longer.
   int64_t keep_ms_of(const ListedHistory& history) const {
-    const bool is_over = history.end_reason != EndReason::kOpen && catalog.successor_of(history);
+    const bool is_over = history.end_reason != EndReason::kOpen && catalog.successor_of(history) &&
+                         catalog.find(own)->descends_from(history);
     return history.name == own || is_over ? keep_ms : std::max(keep_ms, history.keep_ms);
   }
 

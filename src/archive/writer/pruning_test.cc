@@ -36,11 +36,14 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     CHECK(archive.objects.size() == 4);
   }
   SUBCASE("a server that started empty keeps the others' newest point, and their archive-keep") {
+    first.end_reason = EndReason::kStopped;
+    archive.publish(first);
+    const History second = archive.add_history(350, 360, &first);
     const History empty = archive.add_history(400, 500);
     prune_at(empty, 1100, 1);
     CHECK(has(BaseId{first.name, 1, 100}));
     prune_at(empty, 1'000'000'000);
-    CHECK(has(first.newest_base));
+    CHECK(has(second.newest_base));
   }
   SUBCASE("a restored copy spares an idle master, which learns of it") {
     History copy = archive.add_history(400, 500, &first);

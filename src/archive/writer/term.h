@@ -58,7 +58,7 @@ class Term {
   void ask_for_rewrite();
   bool is_synced(const aof::LogEnd& end);  // If not, it asks for a sync.
 
-  // Another master uses the archive. This one must then show that it still leads, even if idle (L5).
+  // Another master uses the archive. This one must show that it still leads, even if idle (L5).
   void note_rival(const std::string& server);
   bool take_rival() { return has_rival_.exchange(false); }
 
