@@ -10,6 +10,7 @@
 #include "base/numbers.h"
 #include "keyspace/values/entry.h"
 #include "search/document/key_content.h"
+#include "search/document/vector_text.h"
 #include "search/expression/expression.h"
 #include "search/query/query.h"
 #include "search/schema/arg_reader.h"
@@ -87,11 +88,17 @@ struct FieldCopy {
 
   // The errors show no value, since FT.INFO and the console repeat them.
   bool add_text(Bytes text) {
-    if (field.type == FieldType::kVector) return add_vector(text);
+    if (field.type == FieldType::kVector) return add_vector_of_hash(text);
     if (field.type == FieldType::kGeo) return add_point(text);
     if (field.type != FieldType::kNumeric) return add_bytes(text);
     const std::optional<double> number = parse_double(text);
     return number ? add_number(*number) : fail("Invalid numeric value");
+  }
+
+  bool add_vector_of_hash(Bytes value) {
+    if (!is_vector_text(field.vector, value)) return add_vector(value);
+    Result<std::string> vector = parse_vector_text(field.vector, value);
+    return vector ? add_bytes(*vector) : fail(vector.error());
   }
 
   bool add_vector(Bytes vector) {
@@ -262,10 +269,10 @@ double Extractor::distance(const VectorQuery& query, const StoredKey& key) const
   const Field& field = plan_->definition.fields[query.field];
   const Locator& locator = plan_->fields[query.field];
   KeyContent content(key);
-  if (!content.is_json()) {  // This needs no copy.
+  if (!content.is_json()) {  // A binary vector needs no copy.
     const Bytes vector = content.field(locator).value_or("");
-    if (!is_valid_vector(field.vector, vector)) return NAN;
-    return exact_distance(field.vector, query.vector, vector);
+    if (is_valid_vector(field.vector, vector))
+      return exact_distance(field.vector, query.vector, vector);
   }
   FieldValues vectors;
   if (!copy_field(field, locator, content, vectors)) return NAN;

@@ -4,7 +4,9 @@
 #include <string>
 
 #include "base/numbers.h"
+#include "search/document/vector_text.h"
 #include "search/testing/test_index.h"
+#include "search/testing/test_vectors.h"
 
 namespace cobnut::search {
 namespace {
@@ -55,6 +57,43 @@ TEST_CASE("extraction: the fields of hashes") {
        {"v \xff\xff\xff\xff", "Invalid vector element in field `v`"},
        {"t " + std::string(4 << 20, 'x'), "The indexed values exceed 8 MiB in field `c`"},
        {R"({"t":"a"})", "removed"}});
+}
+
+TEST_CASE("extraction: a vector as text") {
+  const std::string good = "v=" + vector_of(VectorType::kFloat32, {1, -2.5e-7}) + ";";
+  const std::string element = "Invalid vector element in field `v`";
+  const std::string form = "Invalid vector text. Expected 2 numbers in field `v`";
+  check_cases("SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+              {{"v [1,-2.5e-07]", good},
+               {"v `[ 1.0 , -0.00000025 ]`", good},
+               {"v [abcdef]", "v=[abcdef];"},
+               {"v [0.25,1]", "v=[0.25,1];"},
+               {"v []", element},
+               {"v [1,]", element},
+               {"v [1,nan]", element},
+               {"v [1,inf]", element},
+               {"v [1,1e+39]", element},
+               {"v [1,1e999]", element},
+               {"v [1]", form},
+               {"v [1,2,3]", form},
+               {"v [1;2]", form},
+               {"v [1,2]]", form}});
+}
+
+TEST_CASE("extraction: each short text is a valid vector or an error") {
+  constexpr Bytes kLetters = "[],9e- ";
+  using enum VectorType;
+  for (const VectorType type : {kFloat32, kFloat64, kFloat16, kBfloat16, kInt8, kUint8}) {
+    const VectorOptions options{.type = type, .dimensions = 2};
+    CHECK(*parse_vector_text(options, "[3,1e+2]") == vector_of(type, {3, 100}));
+    for (size_t number = 0; number < 20'000; number++) {
+      std::string text = "[";
+      for (size_t rest = number; rest > 0; rest /= kLetters.size())
+        text += kLetters[rest % kLetters.size()];
+      Result<std::string> vector = parse_vector_text(options, text + "]");
+      if (vector) REQUIRE_MESSAGE(is_valid_vector(options, *vector), text);
+    }
+  }
 }
 
 TEST_CASE("extraction: the fields of JSON documents") {

@@ -1,0 +1,18 @@
+// Vectors as pgvector prints them: "[1,-2.5,3e-07]". Any thread, no state.
+#pragma once
+
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "search/schema/vector_options.h"
+
+namespace cobnut::search {
+
+// Whether a hash's field is meant as such a text. One of the binary size is always binary.
+bool is_vector_text(const VectorOptions& options, Bytes value);
+
+// Returns a valid vector. A number may have spaces around it. An error shows no part of the text.
+Result<std::string> parse_vector_text(const VectorOptions& options, Bytes text);
+
+}  // namespace cobnut::search
