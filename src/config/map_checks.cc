@@ -37,6 +37,20 @@ std::string follow_problem(const StoreSource& store) {
   return {};
 }
 
+std::string mirror_problem(const MapDefinition& map) {
+  const StoreSource& store = map.store;
+  if (!store.mirrors) return {};
+  if (store.kind.empty() || !store.follows) return "mirror needs a store, and follow = true";
+  if (!store.loads()) return "a map with load = \"none\" cannot be a mirror";
+  if (store.is_sql() && store.table.empty())
+    return "mirror needs a table whose keys it can scan, also with a load of your own";
+  if (map.ttl_ms > 0 || map.max_idle_s > 0)
+    return "a mirror keeps all rows, so it takes neither ttl nor max-idle";
+  if (map.eviction.value_or(MapEviction::kNone) != MapEviction::kNone)
+    return "a mirror keeps all rows, so its eviction can only be none";
+  return {};
+}
+
 std::string store_problem(const MapDefinition& map) {
   const StoreSource& store = map.store;
   if (store.kind.empty()) return {};
@@ -83,7 +97,8 @@ std::string map_problem(const MapDefinition& map, const Options& options) {
     return "persistence must be on while the server's backup-count is above 0, since a backup "
            "must restart with all keys";
   }
-  return store_problem(map);
+  const std::string problem = store_problem(map);
+  return problem.empty() ? mirror_problem(map) : problem;
 }
 
 // The map with a store from which this one takes its keys; nullptr: there is none.
@@ -107,7 +122,8 @@ void add_warnings(const MapDefinition& map, const Options& options,
                   std::vector<std::string>& warnings) {
   const auto warning = [&](const std::string& text) { warnings.push_back(about_map(map, text)); };
   if (map.ttl_on == TtlOn::kWrite && map.ttl_ms == 0) warning("ttl-on has no effect without a ttl");
-  if (map.max_size.amount > 0 && !map.eviction && options.maxmemory_policy == "noeviction")
+  if (map.max_size.amount > 0 && !map.eviction && !map.store.mirrors &&
+      options.maxmemory_policy == "noeviction")
     warning(
         "it refuses writes when it is full, since maxmemory-policy is noeviction: set eviction");
   if (!options.appendonly && (!map.persistence || map.appendfsync))

@@ -39,6 +39,21 @@ TEST_CASE("a map needs its database, and a maxmemory for a share of it") {
   CHECK(check_maps(options).error() == "a server has at most 31 maps");
 }
 
+TEST_CASE("a mirror needs all rows, and keeps them") {
+  const std::string own = "map a* mirror yes store unix:/s follow yes ";
+  const std::string sql = own + "store sqlite store-address a.db ";
+  CHECK(misfit_in(own + "eviction none max-size 1gb").empty());
+  CHECK(warnings_in(own + "max-size 1gb").empty());
+  CHECK(misfit_in(sql + "table t").empty());
+  CHECK(misfit_in("map a* mirror yes follow yes").ends_with("a store, and follow = true"));
+  CHECK(misfit_in(own + "follow no").ends_with("a store, and follow = true"));
+  CHECK(misfit_in(own + "load none").ends_with("cannot be a mirror"));
+  CHECK(misfit_in(sql + "load SELECT columns a,b").starts_with("map 'a*': mirror needs a table"));
+  CHECK(misfit_in(own + "ttl 1h").ends_with("neither ttl nor max-idle"));
+  CHECK(misfit_in(own + "max-idle 1h").ends_with("neither ttl nor max-idle"));
+  CHECK(misfit_in(own + "eviction lru").ends_with("can only be none"));
+}
+
 TEST_CASE("warnings about maps") {
   CHECK(warnings_in("map a* ttl 1 ttl-on write max-size 5 eviction lru").empty());
   CHECK(warnings_in("map a* ttl-on write").ends_with("no effect without a ttl"));

@@ -148,7 +148,8 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
        R"("write", "none", "write-delay", "500ms", "store-writer", "", "store-timeout", "1s", )"
        R"("store-absent-ttl", "1s", "store-on-error", "error", "store-queue", "100000", )"
        R"("follow", "no", "follow-tables", "", "max-stale", "10s", "value-type", "string", )"
-       R"("tier", "no", "sql-time-zone", "utc", "insert", "yes", "keys-to-sort", :0])"},
+       R"("tier", "no", "sql-time-zone", "utc", "insert", "yes", "mirror", "no", )"
+       R"("keys-to-sort", :0])"},
       {"map.set b* tier yes",
        "-ERR map 'b*': the server has no tier: start it with tier-dir and tier-size"},
       {"map.del b*", ":1"},
