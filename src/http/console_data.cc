@@ -62,6 +62,9 @@ Json map_json(const MapStats& map) {
   // The store's own errors may name hosts and users, so only MAP.STORE shows them.
   if (map.store && map.store->follow)
     members.emplace_back("last_reset", map.store->follow->reset_cause);
+  if (map.store && map.store->mirror)
+    members.emplace_back("mirror",
+                         kMirrorStateNames[static_cast<size_t>(map.store->mirror->state)]);
   return Json::object(members);
 }
 

@@ -21,6 +21,16 @@ std::optional<uint64_t> of_follower(const MapStats& map) {
   return (*map.store->follow).*kField;
 }
 
+// A replica has none of these, so that it raises no alert.
+template <auto kFigure>
+std::optional<uint64_t> of_mirror(const MapStats& map) {
+  if (!map.store || !map.store->mirror || map.store->mirror->state == MirrorState::kStandby)
+    return std::nullopt;
+  return std::invoke(kFigure, *map.store->mirror);
+}
+
+bool is_whole_mirror(const MirrorStats& mirror) { return mirror.state == MirrorState::kWhole; }
+
 template <auto kMember>
 std::optional<uint64_t> of_compression(const MapStats& map) {
   return map.compression ? std::optional(std::invoke(kMember, *map.compression)) : std::nullopt;
@@ -101,7 +111,15 @@ constexpr MapMetric kMapMetrics[] = {
     {"store_invalidations", kCounter, of_follower<&FollowStats::invalidations>,
      "changed keys that the store has reported"},
     {"store_resets", kCounter, of_follower<&FollowStats::resets>,
-     "how often all keys were dropped because any row may have changed"},
+     "how often all keys were dropped, or compared by a mirror, because any row may have changed"},
+    {"mirror_whole", kGauge, of_mirror<is_whole_mirror>,
+     "1 while this master has all rows of a mirror, and so answers queries"},
+    {"mirror_compared", kGauge, of_mirror<&MirrorStats::compared_keys>,
+     "keys that the mirror has compared with their rows since its last reset"},
+    {"mirror_scanned", kGauge, of_mirror<&MirrorStats::scanned_rows>,
+     "rows of the table that the mirror has scanned since its last reset"},
+    {"mirror_pending", kGauge, of_mirror<&MirrorStats::pending_keys>,
+     "keys of the mirror that wait for their load"},
 };
 
 }  // namespace

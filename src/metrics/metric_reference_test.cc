@@ -14,7 +14,7 @@ TEST_CASE("metric reference: it lists each metric of a scrape once") {
   ServerStats stats{.replica = ServerStats::Replica{.syncs = true}};
   stats.cluster_enabled = true;
   stats.replicas.emplace_back();
-  stats.maps.emplace_back().store.emplace().follow.emplace();
+  stats.maps.emplace_back().store = StoreStats{.follow = FollowStats{}, .mirror = MirrorStats{}};
   stats.commands_run.emplace_back();
   stats.tier.state = TierState::kFull;
   stats.archive.state = ArchiveState::kOk;

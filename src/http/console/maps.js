@@ -8,6 +8,7 @@ const DIFFER = "The maps of this replica differ from its master's, so a failover
 const ASK_STORE = "MAP.STORE shows a store's last error, and the keys that are dead-lettered.";
 const NO_MAP = "This server has no map. MAP.SET gives the keys of a prefix their own rules.";
 const NO_STREAM = "A map has no change stream, so its keys last at most max-stale. MAP.STORE shows the cause.";
+const NOT_WHOLE = "Queries over a mirror wait or fail until it is whole. MAP.STORE shows what holds it up.";
 
 export const linkToMap = ({name, isSum}) => isSum ? name : link("maps", {name}, name);
 
@@ -86,6 +87,20 @@ function followersOf(maps, {role}) {
   return [...warning, table(FOLLOW_COLUMNS, rows)];
 }
 
+const MIRROR_COLUMNS = [
+  {title: "map", classes: "text", cell: linkToMap},
+  {title: "state", classes: "number", cell: ({mirror}) => badIf(mirror !== "whole" && mirror !== "filling", mirror)},
+  {title: "keys compared", classes: "number extra", cell: ({mirror_compared}) => format.short(mirror_compared)},
+  {title: "rows scanned", classes: "number", cell: ({mirror_scanned}) => format.short(mirror_scanned)},
+  {title: "pending", classes: "number", cell: ({mirror_pending}) => format.short(mirror_pending)},
+];
+
+function mirrorsOf(maps) {
+  const rows = maps.filter((map) => "mirror_whole" in map);
+  if (rows.length === 0) return [];
+  return [table(MIRROR_COLUMNS, rows), ...rows.every((map) => map.mirror_whole) ? [] : [note(NOT_WHOLE)]];
+}
+
 const COMPRESSION_COLUMNS = [
   {title: "map", classes: "text", cell: linkToMap},
   {title: "values", classes: "number extra", cell: ({compressed_values}) => format.short(compressed_values)},
@@ -109,6 +124,7 @@ export class MapTables {
     this.sizes = add("Size and use", "maps");
     this.stores = add("Stores", "stores");
     this.followers = add("Followed changes", "followers");
+    this.mirrors = add("Mirrors", "mirrors");
     this.compression = add("Compression", "compression");
   }
 
@@ -125,6 +141,7 @@ export class MapTables {
                            ...maps.length > 0 ? [table(COLUMNS, maps)] : none]);
     showIfAny(this.stores, storesOf(maps));
     showIfAny(this.followers, followersOf(maps, server));
+    showIfAny(this.mirrors, mirrorsOf(maps));
     showIfAny(this.compression, compressionOf(maps, name === null ? compression : null));
   }
 }

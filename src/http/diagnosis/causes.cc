@@ -221,6 +221,17 @@ MaybeCause cause_in_replication(const Symptoms& now) {
                "and snapshot, so that it makes a full sync."};
 }
 
+MaybeCause cause_in_mirror(const std::string& name, const MirrorStats& mirror) {
+  if (mirror.state == MirrorState::kWhole || mirror.state == MirrorState::kStandby)
+    return std::nullopt;
+  if (mirror.state == MirrorState::kFull) {
+    return Cause{"The table of the mirror " + name + " does not fit.",
+                 "Its queries fail. Raise maxmemory or its max-size, or give it the tier."};
+  }
+  return Cause{"The mirror " + name + " is not whole.",
+               "Its queries wait or fail. MAP.STORE has the progress and the cause."};
+}
+
 MaybeCause cause_in_stores(const Symptoms& now) {
   MaybeCause cause;
   for (const MapStats& map : now.stats.maps) {
@@ -239,6 +250,7 @@ MaybeCause cause_in_stores(const Symptoms& now) {
                     "Reads may be as old as max-stale, and more of them go to the database. "
                     "MAP.STORE has the cause."};
     }
+    if (!cause && map.store->mirror) cause = cause_in_mirror(name, *map.store->mirror);
   }
   return cause;
 }

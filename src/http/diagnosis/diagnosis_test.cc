@@ -126,6 +126,14 @@ TEST_CASE("diagnosis: a node tells of its stores") {
         "The store of the map 'user:*' is unreachable.");
   stats.maps[0].store = StoreStats{.follow = FollowStats{}};
   CHECK(diagnose({stats, SampleHistory()}).finding == "The map 'user:*' has no change stream.");
+  const auto finding_of = [&](MirrorState state) {
+    stats.maps[0].store = StoreStats{.mirror = MirrorStats{.state = state}};
+    return diagnose({stats, SampleHistory()}).finding;
+  };
+  CHECK(finding_of(MirrorState::kFilling) == "The mirror 'user:*' is not whole.");
+  CHECK(finding_of(MirrorState::kFull) == "The table of the mirror 'user:*' does not fit.");
+  CHECK(finding_of(MirrorState::kWhole) == "Healthy.");
+  CHECK(finding_of(MirrorState::kStandby) == "Healthy.");
 }
 
 TEST_CASE("diagnosis: a node tells of its backups") {
