@@ -23,7 +23,8 @@ redis.register_function{{function_name = 'price', flags = {{'no-writes'}}, callb
 SEARCHES = {"*": "true", "@title:oak": "title LIKE '%oak%'", "@color:{red|steady}": "color IN ('red', 'steady')",
             "@price:[20 (60]": "price >= 20 AND price < 60",
             "elm -@color:{blue} @price:[10 +inf]": "title LIKE '%elm%' AND color <> 'blue' AND price >= 10"}
-REFUSALS = ("STORE", "LOADING", "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "EXECABORT", "ERR MAP.FCALL stopped")
+REFUSALS = ("STORE", "LOADING", "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "EXECABORT", "ERR MAP.FCALL stopped",
+            "items: no such index")
 
 
 class Refused(Exception):
