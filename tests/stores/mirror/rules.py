@@ -5,11 +5,12 @@ import threading
 
 from tests.harness import until
 from tests.harness.fixtures.databases import Words
-from tests.harness.fixtures.follow import SHORT, SYNC, commits, pass_bound
+from tests.harness.fixtures.follow import ALL_KEYS, SHORT, SYNC, commits, pass_bound
 from tests.harness.fixtures.maps import DURABLE
-from tests.harness.fixtures.stores import MAP, StoreNode, map_of
+from tests.harness.fixtures.stores import MAP, THROUGH, StoreNode, map_of
 from tests.harness.marks import long, sanitized, smoke
 from tests.harness.requests import fields_of, script
+from tests.harness.resp import is_error
 from tests.harness.stores import signalled
 
 from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture, Refused, answer, answered, check_equal
@@ -47,16 +48,62 @@ def test_hot_row(fixture: MirrorFixture) -> None:
             with lock:
                 store.commit({"hot": int(store.texts["hot"]) + 1})
 
+    def is_whole_beside_readers() -> bool:
+        for reader in readers:
+            reader.send_requests([("GET", "m:hot")] * 3)
+        is_whole = node.store()["mirror"] == "whole"
+        assert all(reader.read().isdigit() for reader in 3 * readers)
+        return is_whole
+
     store, lock = fixture.scripted(hot=0), threading.Lock()
     store.intercept = change
     node, client = fixture.follow(store, "mirror yes")
+    readers = [fixture.connect(node) for _ in range(4)]
     for request in ("PING", "MAP.EVICT m:hot", "FLUSHALL"):
         client.text(request)
-        node.await_store(mirror="whole")
+        until("the map is whole", is_whole_beside_readers)
         with lock:
             earlier = int(store.texts["hot"])
         script(client, SYNC)
         assert int(client.call("GET", "m:hot")) >= earlier
+
+
+def test_write_during_load(fixture: MirrorFixture) -> None:
+    """a load that began before a client's write does not undo it"""
+    store = fixture.scripted(a=1)
+    node, client = fixture.follow(store, f"mirror yes {THROUGH}")
+    await_whole(node)
+    with contextlib.ExitStack() as later:
+        with store.holding("MGET") as first:
+            store.commit({"a": 2})
+            first.wait()
+            store.commit({"a": 3})
+            node.await_store(mirror_pending=2)
+            client.ok("SET m:a 4")
+            node.await_sent()
+            second = later.enter_context(store.holding("MGET"))
+        second.wait()
+        reply = client.call("EVAL", "return redis.call('GET', 'm:a')", 0)
+        assert reply == b"4" or is_error(reply, "STORE"), reply
+    script(client, f"{SYNC} \n GET m:a -> 4")
+
+
+def test_failed_comparison(fixture: MirrorFixture) -> None:
+    """a near cache hears of a change to a row that it has read after a reset, and that the mirror cannot load"""
+    store = fixture.scripted(a=1, b=1)
+    node, client = fixture.follow(store, "mirror yes value-type json")
+    await_whole(node)
+    near, resets = fixture.near_cache(node), node.store()["resets"]
+    with store.holding("SCAN") as hold:
+        client.ok(f"MAP.LOAD {MAP}")
+        hold.wait()
+        store.report(ALL_KEYS)
+        node.await_store(resets=resets + 1)
+        near.values["m:a"] = near.call("JSON.GET", "m:a")
+        store.put({"a": "{"})
+    until("the fill has ended", lambda: node.store()["mirror"] != "filling")
+    store.report(["a"])
+    near.await_empty()
 
 
 def work_of(node: StoreNode) -> list[object]:
