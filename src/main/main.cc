@@ -65,8 +65,7 @@ int check_configuration(CommandLine& line) {
   for (const std::string& obstacle : obstacles.of_this_user)
     line.notes.push_back(obstacle + ". For a full check, run it as the owner of dir");
   for (const std::string& warning : obstacles.warnings) line.notes.push_back(warning);
-  const store::StoresVerdict stores =
-      store::check_all_stores(line.options.maps, line.options.cluster_enabled);
+  const store::StoresVerdict stores = store::check_all_stores(line.options);
   const bool has_script = !stores.problems.empty() && !stores.scripts.empty();
   const char* const comment = has_script ? "-- " : "";  // a terminal shows both streams as one
   for (const std::string& warning : stores.warnings)
@@ -75,7 +74,7 @@ int check_configuration(CommandLine& line) {
     fprintf(stderr, "%scobnut: %s\n", comment, problem.c_str());
   if (has_script) print(stores.scripts);
   if (!stores.problems.empty()) return 1;
-  line.notes.insert(line.notes.end(), stores.absences.begin(), stores.absences.end());
+  line.notes.insert(line.notes.end(), stores.notes.begin(), stores.notes.end());
   return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +
                "the configuration is good\n");
 }

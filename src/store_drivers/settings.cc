@@ -58,6 +58,12 @@ Status set_follow(Settings& settings, Bytes text) {
   return Ok{};
 }
 
+Status set_mirror(Settings& settings, Bytes text) {
+  if (text != "yes" && text != "no") return Error{"mirror must be yes or no"};
+  settings.mirrors = text == "yes";
+  return Ok{};
+}
+
 Status set_sql_time_zone(Settings& settings, Bytes text) {
   if (text != "utc" && text != "database") return Error{"sql-time-zone must be utc or database"};
   settings.own_sql_has_utc = text == "utc";
@@ -97,6 +103,7 @@ constexpr Setting kSettings[] = {
     {"sql-time-zone", "mysql", set_sql_time_zone},
     {"follow", "postgres sqlite", set_follow},
     {"follow-tables", "postgres", set_text<&Settings::follow_tables>},
+    {"mirror", "postgres sqlite", set_mirror},
     {"key-prefix", "postgres sqlite mysql http", set_text<&Settings::key_prefix>},
     {"timeout-ms", "postgres sqlite mysql http", set_timeout},
     {"read-only", "postgres sqlite mysql http", set_read_only},
@@ -115,6 +122,7 @@ Result<Settings> if_complete(const Settings& settings) {
   if (!settings.follows && !settings.loads) return Error{"load = none requires follow = yes"};
   if (!settings.follows && !settings.follow_tables.empty())
     return Error{"follow-tables requires follow = yes"};
+  if (settings.mirrors && settings.table.empty()) return Error{"mirror requires a table"};
   if (!settings.loads) return settings;
   if (settings.columns.key.empty() && settings.table.empty())
     return Error{"without a table, columns must name the key"};

@@ -8,6 +8,7 @@
 
 #include "base/store_protocol.h"
 #include "base/text.h"
+#include "store/check/mirror_memory.h"
 #include "store/check/side_effects.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_stream.h"
@@ -172,10 +173,10 @@ void warn_of_side_effects(std::span<const CheckedMap> maps, std::vector<std::str
 
 }  // namespace
 
-StoresVerdict check_all_stores(std::span<const MapDefinition> maps, bool is_cluster) {
+StoresVerdict check_all_stores(const Options& options) {
   StoresVerdict verdict;
   std::vector<CheckedMap> checked;
-  for (const MapDefinition& map : maps) {
+  for (const MapDefinition& map : options.maps) {
     if (map.store.kind.empty()) continue;
     StoreCheck check = check_store(map);
     if (check.outcome == StoreCheck::Outcome::kGood && map.store.follows && !map.store.is_sql())
@@ -184,15 +185,16 @@ StoresVerdict check_all_stores(std::span<const MapDefinition> maps, bool is_clus
     if (check.outcome == StoreCheck::Outcome::kWrong)
       verdict.problems.push_back(about + " cannot work: " + check.cause);
     if (check.outcome == StoreCheck::Outcome::kUnavailable)
-      verdict.absences.push_back(about + " is unreachable, so it is not checked: " + check.cause);
+      verdict.notes.push_back(about + " is unreachable, so it is not checked: " + check.cause);
     for (const std::string& warning : check.all(report_tag::kWarning))
       verdict.warnings.push_back(map_in_words(map) + ": " + warning);
     checked.push_back({map, std::move(check)});
   }
-  warn_of_limits(checked, is_cluster, verdict.warnings);
+  warn_of_limits(checked, options.cluster_enabled, verdict.warnings);
   warn_of_hidden_triggers(checked, verdict.warnings);
   warn_of_side_effects(checked, verdict.warnings);
-  if (is_cluster) warn_of_cascades(checked, verdict.warnings);
+  if (options.cluster_enabled) warn_of_cascades(checked, verdict.warnings);
+  estimate_mirrors(checked, options, verdict);
   verdict.scripts = scripts_of(checked);
   return verdict;
 }

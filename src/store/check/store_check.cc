@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include "base/store_protocol.h"
+#include "base/table_size.h"
 #include "base/text.h"
+#include "resp/request_encoder.h"
 #include "store/child_program.h"
 #include "store/store_program.h"
 
@@ -16,7 +18,7 @@ namespace {
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
   for (const Bytes tag :
-       {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached, kCode}) {
+       {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached, kCode, kTableSize}) {
     if (!line.starts_with(tag)) continue;
     line.remove_prefix(tag.size());
     return check.report[tag].push_back(tag == kSql ? std::string(line) : printable(line));
@@ -41,7 +43,10 @@ StoreCheck check_store(const MapDefinition& map) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, system_error("cannot make a pipe").message};
   const Bytes key_prefix = map.store.strips_prefix ? Bytes() : prefix_of_map(map.name);
-  const std::string settings = settings_of(map.store, map.store_tuning.timeout_ms, key_prefix);
+  std::vector<std::string> words =
+      setting_words(map.store, map.store_tuning.timeout_ms, key_prefix);
+  if (map.store.mirrors) words.insert(words.end(), {"mirror", "yes"});
+  const std::string settings = encode_request(std::vector<Bytes>(words.begin(), words.end()));
   Result<ChildProcess> child = spawn_program(map.store.kind, settings, ends[1], -1);
   close(ends[1]);
   StoreCheck check{kGood};

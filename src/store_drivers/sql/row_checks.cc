@@ -4,6 +4,7 @@
 #include <map>
 
 #include "store_drivers/serving.h"
+#include "store_drivers/sql/table_sample.h"
 
 namespace cobnut::store_drivers {
 namespace {
@@ -47,15 +48,8 @@ void warn_of_unindexed_key(const Settings& settings, const KeyColumns& key, Data
                 ", so each load may read the whole table");
 }
 
-}  // namespace
-
-bool is_unique_by(const KeyColumns& key, std::span<const Cells> indexes) {
-  std::map<std::optional<std::string>, bool> has_other_column;
-  for (const Cells& row : indexes) has_other_column[row[0]] |= !key.has(row[1].value_or(""));
-  return std::ranges::any_of(has_other_column, [](const auto& index) { return !index.second; });
-}
-
-MaybeFailure check_rows(const Settings& settings, const SqlTable& table, Database& database) {
+MaybeFailure check_keys_and_expiries(const Settings& settings, const SqlTable& table,
+                                     Database& database) {
   const KeyColumns& key = table.key;
   if (!key.fits_keys_after(settings.key_prefix)) {
     return misconfigured("the key " + key.name() + " takes " + key.fitting_keys() +
@@ -85,6 +79,21 @@ MaybeFailure check_rows(const Settings& settings, const SqlTable& table, Databas
   if (repeated.empty()) return {};
   return misconfigured("the key " + key.name() + " is not unique: several rows have " +
                        (repeated[0][0] ? in_quotes(*repeated[0][0]) : "the same values"));
+}
+
+}  // namespace
+
+bool is_unique_by(const KeyColumns& key, std::span<const Cells> indexes) {
+  std::map<std::optional<std::string>, bool> has_other_column;
+  for (const Cells& row : indexes) has_other_column[row[0]] |= !key.has(row[1].value_or(""));
+  return std::ranges::any_of(has_other_column, [](const auto& index) { return !index.second; });
+}
+
+MaybeFailure check_rows(const Settings& settings, const SqlTable& table, Database& database) {
+  MaybeFailure failure = check_keys_and_expiries(settings, table, database);
+  if (!failure && settings.mirrors && database.is_open())
+    report_table_size(settings, table, database);
+  return failure;
 }
 
 }  // namespace cobnut::store_drivers

@@ -11,6 +11,7 @@ namespace cobnut::store_drivers {
 bool is_unique_by(const KeyColumns& key, std::span<const Cells> indexes);
 
 // With these mistakes a store runs, but gives wrong answers. A query that fails proves nothing.
+// For a mirror, it also reports the size of the table.
 MaybeFailure check_rows(const Settings& settings, const SqlTable& table, Database& database);
 
 }  // namespace cobnut::store_drivers

@@ -1,0 +1,12 @@
+// What `cobnut-store --report` adds for a mirror, beside the lines of store_protocol.h.
+#pragma once
+
+#include "base/bytes.h"
+
+namespace cobnut::report_tag {
+
+// ROWS BYTES, both estimated. The bytes are those of the rows' keys and values as loads give them,
+// with one more for the length of each.
+constexpr Bytes kTableSize = "size: ";
+
+}  // namespace cobnut::report_tag
