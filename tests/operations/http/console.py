@@ -167,6 +167,8 @@ def stores_panel(fixture: HttpFixture, page: Page) -> None:
     server.order("MAP.SET", "item:*", "store", f"unix:{fixture.folder}/nobody.sock", "follow", "yes")
     until("one map follows", lambda: [row[1] for row in page.rows(".followers")] == ["up", "none"])
     assert "no change stream" in page.text(".followers .notice")
+    server.order("MAP.SET", "item:*", "mirror", "yes")
+    until("the mirror waits", lambda: page.rows(".mirrors") == [["item:*", "waiting", "0", "0", "0"]])
     page.look("followers")
     page.go("maps?name=user:*")
     assert "store-address(hidden)" in page.text(".settings")
