@@ -63,7 +63,7 @@ def test_full_cache(fixture: MirrorFixture) -> None:
 def test_max_size(fixture: MirrorFixture) -> None:
     """the same at max-size, in keys and in bytes"""
     items = fixture.create()
-    node = fixture.mirror("eviction lru")
+    node = fixture.mirror()
     for limit in ("1000", "4mb"):
         node.tune(f"max-size {limit}")
         overfill(fixture, node)

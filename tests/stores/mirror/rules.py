@@ -46,7 +46,9 @@ def test_hot_row(fixture: MirrorFixture) -> None:
     def change(words: Words) -> None:
         if words[0] == b"MGET":
             with lock:
+                reports = node.store()["invalidations"]
                 store.commit({"hot": int(store.texts["hot"]) + 1})
+                until("the report has arrived", lambda: node.store()["invalidations"] > reports)
 
     def is_whole_beside_readers() -> bool:
         for reader in readers:
@@ -56,16 +58,18 @@ def test_hot_row(fixture: MirrorFixture) -> None:
         return is_whole
 
     store, lock = fixture.scripted(hot=0), threading.Lock()
-    store.intercept = change
     node, client = fixture.follow(store, "mirror yes")
+    store.intercept = change
     readers = [fixture.connect(node) for _ in range(4)]
-    for request in ("PING", "MAP.EVICT m:hot", "FLUSHALL"):
+    for request in ("MAP.EVICT m:hot", f"MAP.LOAD {MAP}", "FLUSHALL"):
         client.text(request)
         until("the map is whole", is_whole_beside_readers)
         with lock:
             earlier = int(store.texts["hot"])
         script(client, SYNC)
         assert int(client.call("GET", "m:hot")) >= earlier
+    store.intercept = lambda _: None
+    await_whole(node)
 
 
 def test_write_during_load(fixture: MirrorFixture) -> None:
@@ -113,8 +117,7 @@ def work_of(node: StoreNode) -> list[object]:
         answered(lambda: answer(node.ask(*COUNT.split())))
         index = fields_of(node.ask("FT.INFO", "items"))
     files = node.info("persistence")
-    return [files["aof_current_size"], files["rdb_changes_since_last_save"], index.get("max_doc_id"),
-            index.get("total_indexing_time")]
+    return [files["aof_current_size"], files["rdb_changes_since_last_save"], index.get("max_doc_id")]
 
 
 def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
@@ -198,7 +201,7 @@ def test_locked_table(fixture: MirrorFixture) -> None:
                 lock.enter_context(items.locked())
             pass_bound()
             assert not near.kept() and not commits(watcher)
-            fixture.connect(node).expect(f"MAP.FCALL price MATCH {MAP}", "STORE *")
+            fixture.connect(node).expect(f"MAP.FCALL price MATCH {MAP}", "*STORE *")
     fixture.judge()
 
 

@@ -10,7 +10,7 @@ from tests.harness.runner import Counts
 from .fixture import MirrorFixture, Reader, Refused, answer
 from .table import STEADY
 
-PAUSE_SECONDS = 0.005  # between two steps of a thread
+PAUSE_SECONDS = 0.01  # between two steps of a thread
 
 
 def check_steady(what: str, found: dict[int, int], earlier: dict[int, int]) -> None:

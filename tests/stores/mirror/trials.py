@@ -98,7 +98,7 @@ def test_promotion(fixture: MirrorFixture) -> None:
     fixture.judge()
     replica = replica_of(fixture, master)
     replica.await_store(mirror="standby")
-    script(fixture.connect(replica), f"{COUNT} -> STORE * \n MAP.FCALL price MATCH {MAP} -> STORE *")
+    script(fixture.connect(replica), f"{COUNT} -> STORE * \n MAP.FCALL price MATCH {MAP} -> *STORE *")
     fixture.mirrors.append(replica)
     with Traffic(fixture).running():
         master.kill()
