@@ -31,7 +31,7 @@ def update_all(fixture: MirrorFixture) -> None:
 
 
 def truncate(fixture: MirrorFixture) -> None:
-    fixture.items.refill(f"DELETE FROM kept WHERE id > {STEADY} AND price % 3 = 0")
+    fixture.items.refill(f"DELETE FROM kept WHERE id > {STEADY} AND id <= {ROWS} AND price % 3 = 0")
     fixture.items.insert(ROWS // 2, ROWS)
 
 

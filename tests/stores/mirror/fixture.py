@@ -13,7 +13,7 @@ from tests.harness.requests import fields_of
 from tests.harness.resp import is_error
 from tests.harness.router import Unanswered, Unsent
 
-from .table import EXPIRED, HASHES, LIVE, ROWS, Items, Shape
+from .table import HASHES, LIVE, ROWS, Items, Shape
 
 MIRROR = f"{FOLLOW} mirror yes"
 NOT_WHOLE = f"STORE map '{MAP}' is not whole: "
@@ -140,8 +140,6 @@ class MirrorFixture(FollowFixture):
 
     def mirror(self, fields: str = "", *flags: object) -> StoreNode:
         self.writes = "write" in fields.split()
-        if self.writes:
-            self.items.expiries.remove(EXPIRED)  # A write to such a row would be dead-lettered.
         node, _ = self.serve_maps(map_of(self.items.fields, f"{MIRROR} {fields}"), *flags)
         self.mirrors = [node]
         self.prepare(node)

@@ -93,7 +93,7 @@ def test_tier(fixture: MirrorFixture) -> None:
     """a table that exceeds maxmemory is whole with the tier"""
     items = fixture.create()
     node = fixture.mirror("tier yes", "--tier-dir", fixture.folder, "--tier-size", "128mb", "--tier-segment-size",
-                          "256kb")
+                          "256kb", "--hash-max-listpack-value", 10_000)
     fixture.judge()
     limit_memory(node)
     items.insert(FIRST, LAST, LARGE_BODY)

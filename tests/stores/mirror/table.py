@@ -13,7 +13,6 @@ ROWS = 400
 STEADY = 50  # The rows up to this id always exist, with the color `steady`. Their prices never fall.
 WORDS, COLORS = ["oak", "elm", "ash", "fir", "yew"], ["red", "green", "blue"]
 NOW_MS = "(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
-EXPIRED = "1000"
 LIVE = f"(SELECT * FROM items WHERE expires IS NULL OR expires > {NOW_MS}) live"
 SCHEMA = """
 CREATE TABLE items (id int PRIMARY KEY, title text, color text NOT NULL DEFAULT 'red', price int NOT NULL DEFAULT 0,
@@ -54,7 +53,6 @@ class Items:
         self.server, self.shape, self.random = database.server, shape, random.Random(seed)
         self.fields = f"{database.source} table items {shape.fields}"
         self.session, self.lock = SqlSession(self.server.address(), self.server.password), threading.Lock()
-        self.expiries = ["NULL", f"{NOW_MS} + 86400000", EXPIRED]
         self.sql(SCHEMA)
         if shape.body:
             self.sql(BODIES.format(shape.body))
@@ -100,7 +98,7 @@ class Items:
             f"UPDATE items SET (title, color, price) = ({values}) WHERE id = {row}",
             f"UPDATE items SET title = NULL WHERE id = {row}",
             f"UPDATE items SET id = {other} WHERE id = {row} AND NOT EXISTS (SELECT FROM items WHERE id = {other})",
-            f"UPDATE items SET expires = {pick(self.expiries)} WHERE id = {row}",
+            f"UPDATE items SET expires = {pick(['NULL', '1000', f'{NOW_MS} + 86400000'])} WHERE id = {row}",
             f"DELETE FROM items WHERE id = {row}"])
 
     def refill(self, meanwhile: str = "") -> None:

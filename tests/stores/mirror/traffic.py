@@ -8,7 +8,7 @@ from tests.harness import until
 from tests.harness.runner import Counts
 
 from .fixture import MirrorFixture, Reader, Refused, answer
-from .table import STEADY
+from .table import ROWS, STEADY
 
 PAUSE_SECONDS = 0.01  # between two steps of a thread
 
@@ -40,8 +40,9 @@ class Traffic:
         self.items.change()
 
     def writes(self, reader: Reader) -> None:
+        """The application deletes none of these rows, or a write could be dead-lettered."""
         items = self.items
-        key, steady = f"m:{items.any_row()}", f"m:{items.random.randint(1, STEADY)}"
+        key, steady = f"m:{2 * ROWS + items.random.randrange(20)}", f"m:{items.random.randint(1, STEADY)}"
         answer(reader.router.call(*items.random.choice([
             ["HSET", steady, "title", items.any_title()], ["HSET", key, "title", items.any_title(), "color", "blue"],
             ["HINCRBY", key, "price", "1"], ["HDEL", key, "title"], ["DEL", key]])))
