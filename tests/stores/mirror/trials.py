@@ -1,4 +1,5 @@
 """Events under traffic. After each of them, all queries must equal those of SQL."""
+import contextlib
 import random
 import time
 from collections.abc import Iterator, Sequence
@@ -6,12 +7,13 @@ from collections.abc import Iterator, Sequence
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import BEHIND, MAP, THROUGH, follow as replica_of
 from tests.harness.marks import long, sanitized
+from tests.harness.migrations.one_slot import SLOT, TAG, key_by_key
 from tests.harness.requests import script
 from tests.harness.runner import Counts
 
 from . import events
 from .events import OF_CLUSTER, OF_KEYS, OF_ONE_SERVER, OF_STREAM, OF_TABLE, Event
-from .fixture import COUNT, MirrorFixture
+from .fixture import COUNT, MIRROR, MirrorFixture, Refused, answer, answered
 from .table import DOCUMENTS, STRINGS
 from .traffic import Traffic
 
@@ -105,3 +107,19 @@ def test_promotion(fixture: MirrorFixture) -> None:
         items.change(events.COMMITS)
         replica.order("REPLICAOF", "NO", "ONE")
     fixture.judge()
+
+
+def test_query_during_migration(fixture: MirrorFixture) -> None:
+    """a query that waits at the source while a slot leaves does not miss the rows of that slot"""
+    store = fixture.scripted(**{TAG: "{}"})
+    source, target = fixture.store_cluster(store, f"{MIRROR} value-type json", 2)
+    source.order(*"FT.CREATE items ON JSON PREFIX 1 m: SCHEMA $.price NUMERIC".split())
+    assert answered(lambda: answer(source.ask(*COUNT.split()))) == [1]
+    source.order("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target.id)
+    waiting = [fixture.begin(node, COUNT) for node in (source, target)]
+    source.await_store(mirror="waiting")
+    key_by_key(fixture, source, target)
+    for client in waiting:
+        with contextlib.suppress(Refused):
+            assert (reply := answer(client.read())) == [1], reply
+    assert answered(lambda: answer(source.ask(*COUNT.split()))) == [1]
