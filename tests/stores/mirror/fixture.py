@@ -156,8 +156,8 @@ class MirrorFixture(FollowFixture):
         shape = self.items.shape
         for node in masters:
             assert node.ask("FUNCTION", "LOAD", "REPLACE", FUNCTION.format(shape.lua())) == b"items"
-        if shape.index and not masters[0].ask("FT._LIST"):
-            masters[0].order("FT.CREATE", "items", *shape.index.split())
+        if shape.schema and not masters[0].ask("FT._LIST"):
+            masters[0].order("FT.CREATE", "items", *shape.schema.split())
 
     def masters(self) -> list[StoreNode]:
         return [node for node in self.mirrors if node.is_running() and not node.link_status()]
@@ -172,7 +172,7 @@ class MirrorFixture(FollowFixture):
             node.await_sent()
         with self.reader() as reader:
             answered(reader.sync)
-            if items.shape.index:
+            if items.shape.schema:
                 for query, where in SEARCHES.items():
                     check_equal(query, answered(functools.partial(reader.search, query)), items.prices(where))
                 self.judge_totals(reader)

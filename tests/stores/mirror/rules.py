@@ -130,7 +130,7 @@ def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
     listener = fixture.connect(node)
     listener.call("PSUBSCRIBE", "*")
     before = work_of(node)
-    for reset in (items.refill, items.end_streams):
+    for reset in (lambda: items.refill(""), items.end_streams):
         resets = node.store()["resets"]
         reset()
         until("the map was reset", lambda: node.store()["resets"] > resets)

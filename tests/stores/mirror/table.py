@@ -26,7 +26,7 @@ WALSENDERS = "SELECT active_pid FROM pg_replication_slots WHERE active"
 
 class Shape(NamedTuple):
     fields: str  # of the map
-    index: str  # the arguments of FT.CREATE; empty: it cannot be indexed
+    schema: str  # the arguments of FT.CREATE; empty: it cannot be indexed
     command: str  # reads the price of a key
     arguments: tuple[str, ...]
     body: str = ""  # the SQL that computes the column `body`
@@ -101,7 +101,7 @@ class Items:
             f"UPDATE items SET expires = {pick(['NULL', '1000', f'{NOW_MS} + 86400000'])} WHERE id = {row}",
             f"DELETE FROM items WHERE id = {row}"])
 
-    def refill(self, meanwhile: str = "") -> None:
+    def refill(self, meanwhile: str) -> None:
         """Truncates the table, and inserts its rows again from the copy `kept`, in one transaction."""
         self.sql(f"""LOCK items; CREATE TEMPORARY TABLE kept ON COMMIT DROP AS TABLE items; {meanwhile};
                      TRUNCATE items; INSERT INTO items TABLE kept""")

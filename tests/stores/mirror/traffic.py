@@ -24,7 +24,7 @@ class Traffic:
         self.counts, self.end = Counts(), threading.Event()
         self.last_refusals: dict[str, str] = {}
         self.steps = [self.commits, self.reads]
-        if self.items.shape.index:
+        if self.items.shape.schema:
             self.steps += [self.searches, self.aggregations]
         if not fixture.nodes:  # In a cluster, a slot could move between the calls at two masters.
             self.steps.append(self.processors)
