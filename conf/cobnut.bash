@@ -569,7 +569,7 @@ _cobnut() {
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
   esac
-  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type tier sql-time-zone insert"
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type tier sql-time-zone insert mirror"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
   [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags
