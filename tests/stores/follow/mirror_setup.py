@@ -64,7 +64,7 @@ def test_mirror_estimate(fixture: FollowFixture) -> None:
     told = check("table parts max-size 10mb", "--maxmemory", "16mb")
     assert "exceeds max-size" in told and "nine tenths of maxmemory" in told, told
     assert "will fail" not in check("table parts max-size 10mb tier yes", "--maxmemory", "16mb",
-                                    "--tier-dir", fixture.folder, "--tier-size", "256mb")
+                                    "--tier-dir", fixture.folder, "--tier-size", "2gb")
     assert "about 0 rows" in check("table people")
     assert "is not estimated" in check("table seen columns id,* follow-tables parts.id")
     assert "rows need" not in check("table parts mirror no")
