@@ -7,6 +7,7 @@ import subprocess
 
 from tests.harness import HOST, manual, until
 from tests.harness.fixtures.follow import FOLLOW, FollowFixture
+from tests.harness.needs import allows_direct_io
 from tests.harness.postgres import Postgres
 from tests.harness.requests import script
 
@@ -63,8 +64,9 @@ def test_mirror_estimate(fixture: FollowFixture) -> None:
     assert 18_000 < int(rows) < 22_000 and 18 < float(megabytes) < 24 and "will fail" not in told, told
     told = check("table parts max-size 10mb", "--maxmemory", "16mb")
     assert "exceeds max-size" in told and "nine tenths of maxmemory" in told, told
-    assert "will fail" not in check("table parts max-size 10mb tier yes", "--maxmemory", "16mb",
-                                    "--tier-dir", fixture.folder, "--tier-size", "2gb")
+    if allows_direct_io():
+        assert "will fail" not in check("table parts max-size 10mb tier yes", "--maxmemory", "16mb",
+                                        "--tier-dir", fixture.folder, "--tier-size", "2gb")
     assert "about 0 rows" in check("table people")
     assert "is not estimated" in check("table seen columns id,* follow-tables parts.id")
     assert "rows need" not in check("table parts mirror no")
