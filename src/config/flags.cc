@@ -333,6 +333,8 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   const std::string mode = is_group ? "--try-failover" : "--try-cluster";
   if (!sorted.file.empty() || sorted.from_stdin)
     loader.problems.push_back(mode + " takes flags, and no configuration file");
+  // Nodes with a directory have the AOF.
+  loader.options.appendonly = std::ranges::count(sorted.flags, "dir", &Flag::name) > 0;
   for (const Flag& flag : sorted.flags) read_trial_flag(flag, mode, line.trial, loader);
   if (is_group) plan_trial_group(line.trial, loader.options);
   if (line.trial.masters == 0) loader.problems.emplace_back("--replicas needs --try-cluster");

@@ -310,7 +310,8 @@ void StoreGate::note_use(const Answer& answer) {
   shard.fetches.note_use(answer.fetch);
   if (answer.fetch->pending != nullptr) mark_entry_stale(shard, key);
   if (answer.replaces_key) remove_unless_equal(server_, *answer.store, key, answer.row);
-  if (answer.store->mirror != nullptr) answer.store->mirror->note_loaded(key);
+  if (answer.store->mirror != nullptr && !answer.fetch->is_outdated)
+    answer.store->mirror->note_loaded(key);
   if (WriteBasis::matters_to(*answer.store))
     WriteBasis(server_, *answer.store, key).note_load(*answer.fetch, answer.row, !only_reads());
   if (answer.fetch->is_outdated) outdated_.emplace_back(key.bytes);

@@ -271,7 +271,7 @@ double Extractor::distance(const VectorQuery& query, const StoredKey& key) const
   KeyContent content(key);
   if (!content.is_json()) {  // A binary vector needs no copy.
     const Bytes vector = content.field(locator).value_or("");
-    if (is_valid_vector(field.vector, vector))
+    if (!is_vector_text(field.vector, vector) && is_valid_vector(field.vector, vector))
       return exact_distance(field.vector, query.vector, vector);
   }
   FieldValues vectors;

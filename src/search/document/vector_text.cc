@@ -8,7 +8,8 @@
 namespace cobnut::search {
 
 bool is_vector_text(const VectorOptions& options, Bytes value) {
-  return value.size() != options.bytes() && value.starts_with('[') && value.ends_with(']');
+  return value.starts_with('[') && value.ends_with(']') &&
+         (value.size() != options.bytes() || parse_vector_text(options, value).ok());
 }
 
 Result<std::string> parse_vector_text(const VectorOptions& options, Bytes text) {

@@ -67,7 +67,7 @@ TEST_CASE("extraction: a vector as text") {
               {{"v [1,-2.5e-07]", good},
                {"v `[ 1.0 , -0.00000025 ]`", good},
                {"v [abcdef]", "v=[abcdef];"},
-               {"v [0.25,1]", "v=[0.25,1];"},
+               {"v [0.25,1]", "v=" + vector_of(VectorType::kFloat32, {0.25, 1}) + ";"},
                {"v []", element},
                {"v [1,]", element},
                {"v [1,nan]", element},

@@ -6,6 +6,7 @@
 #include "base/stable_hash.h"
 #include "search/aggregate/aggregate_plan.h"
 #include "search_service/coordinator.h"
+#include "search_service/covered_stores.h"
 #include "search_service/index_view.h"
 #include "search_service/profiling.h"
 #include "server_state/cluster.h"
@@ -158,6 +159,9 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
       index->is_backfilling()) {
     const IndexView waited(task, index);
   }
+  QueryGate gate(task);  // The same holds while a mirror is not whole.
+  if (task.ok() && index != nullptr && request.is_query())
+    gate.pass(covered_stores(task.server, index->definition()));
   if (!task.admit()) return answer;
 
   const uint32_t key_losses = state.key_losses.load();

@@ -168,12 +168,11 @@ bool MirrorBatch::crowds_out_others() const {
   return beyond(used, movable) >= most;
 }
 
-// A reported key leaves as in any followed map, so that the bound holds for near caches.
+// The key leaves as in any followed map, so that the bound holds for near caches.
 void MirrorBatch::fail(const Key& key, MirrorState why, Bytes error) {
   if (trouble == MirrorState::kWhole) mirror_.set_trouble(trouble = why, std::string(error));
   failed.emplace_back(key.bytes);
-  if (mirror_.knowledge_of(key, true) == Mirror::Knowledge::kReported)
-    remove_unless_equal(server_, store_, key, nullptr);
+  remove_unless_equal(server_, store_, key, nullptr);
 }
 
 }  // namespace cobnut::store

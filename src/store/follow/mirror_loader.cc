@@ -50,11 +50,9 @@ bool MirrorLoader::step() {
       !server_.leads(now_ms) || !loader_.may_ask())
     return false;
   if (!failed_.empty() && now_ms >= retry_ms_) return retry_failed();
-  if (mirror_.settled() < mirror_.marked()) return load_marked();
-  if (next_shard_ < server_.shards.size())
-    return (mirror_.is_full() || failed_.size() < kMirrorBatchKeysMax) && compare();
-  const bool is_stuck = mirror_.is_full() || failed_.size() >= kMirrorBatchKeysMax;
-  return !mirror_.is_scanned() && !is_stuck && now_ms >= scan_ms_ && scan();
+  const bool has_filled = mirror_.settled() >= filled_up_to_ && fill();
+  if (has_filled) filled_up_to_ = mirror_.marked();
+  return mirror_.settled() < mirror_.marked() ? load_marked() : has_filled;
 }
 
 void MirrorLoader::start_over(uint64_t resets) {
@@ -112,7 +110,17 @@ void MirrorLoader::note_failed(std::vector<std::string> names) {
 
 // ---- the fill (F14)
 
+// A comparison may free memory, so it goes on in a full server.
+bool MirrorLoader::fill() {
+  const bool keeps_failing = failed_.size() >= kMirrorBatchKeysMax;
+  if (next_shard_ < server_.shards.size())
+    return (mirror_.is_full() || !keeps_failing) && compare();
+  return !mirror_.is_scanned() && !mirror_.is_full() && !keeps_failing &&
+         monotonic_clock_ms() >= scan_ms_ && scan();
+}
+
 bool MirrorLoader::compare() {
+  const uint64_t marked_before = mirror_.marked();
   bool is_in_force = true, has_room = true;
   const auto mark_segment = [&](Shard& shard, MapNumber map, Effects*) {
     const ShardMaps& maps = shard.keyspace.maps();
@@ -128,7 +136,7 @@ bool MirrorLoader::compare() {
     if (!has_room) return;
     const bool goes_on = (maps.weight(map).keys > 0 || maps.is_reassigning()) && walk_->step(mark);
     for (const std::string& name : unmarked) drop_row(shard, Key(name));
-    has_room = mirror_.marked() - mirror_.settled() < batch_keys_ / 2;
+    has_room = mirror_.marked() - marked_before <= batch_keys_ / 2;
     if (goes_on) return;
     mirror_.note_compared(next_shard_++, resets_);
     walk_.reset();

@@ -1,12 +1,9 @@
-// Makes a mirror whole, and keeps it so, on a thread of its own. Each step does the first of these
-// that is due:
+// Makes a mirror whole, and keeps it so, on a thread of its own. It loads the marked keys in their
+// order, and tries the failed ones again.
 //
-//   1. load the keys that have failed, once more
-//   2. load the marked keys
-//   3. compare: mark the next keys in memory
-//   4. scan: mark the next keys of the table that memory lacks
-//
-// So a report waits for at most one step of a fill, and all rows come by one way.
+// It also marks keys itself, to fill the map: first those in memory, and then those of the table
+// that memory lacks. It marks the next page when the last one is loaded. So neither the fill nor
+// the reports can starve the other.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +33,7 @@ class MirrorLoader {
   bool retry_failed();
   bool load_marked();
   bool load(std::span<const std::string> names);
+  bool fill();
   bool compare();
   bool scan();
 
@@ -56,6 +54,7 @@ class MirrorLoader {
   std::set<std::string> failed_;
   size_t failed_bytes_ = 0;
   int64_t retry_ms_ = 0, scan_ms_ = 0;  // monotonic: when they are due
+  uint64_t filled_up_to_ = 0;           // Mirror::marked() after the last page
   size_t next_shard_ = 0;
   std::optional<SlicedWalk> walk_;
   std::string cursor_;
