@@ -42,8 +42,8 @@ std::string mirror_problem(const MapDefinition& map) {
   if (!store.mirrors) return {};
   if (store.kind.empty() || !store.follows) return "mirror needs a store, and follow = true";
   if (!store.loads()) return "a map with load = \"none\" cannot be a mirror";
-  if (store.is_sql() && store.table.empty())
-    return "mirror needs a table whose keys it can scan, also with a load of your own";
+  if (store.is_sql() && (store.table.empty() || !store.load_sql.empty()))
+    return "mirror needs a table or a view, and takes no load of your own";
   if (map.ttl_ms > 0 || map.max_idle_s > 0)
     return "a mirror keeps all rows, so it takes neither ttl nor max-idle";
   if (map.eviction.value_or(MapEviction::kNone) != MapEviction::kNone)

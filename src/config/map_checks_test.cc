@@ -49,6 +49,7 @@ TEST_CASE("a mirror needs all rows, and keeps them") {
   CHECK(misfit_in(own + "follow no").ends_with("a store, and follow = true"));
   CHECK(misfit_in(own + "load none").ends_with("cannot be a mirror"));
   CHECK(misfit_in(sql + "load SELECT columns a,b").starts_with("map 'a*': mirror needs a table"));
+  CHECK(misfit_in(sql + "table t load SELECT columns a,b").ends_with("no load of your own"));
   CHECK(misfit_in(own + "ttl 1h").ends_with("neither ttl nor max-idle"));
   CHECK(misfit_in(own + "max-idle 1h").ends_with("neither ttl nor max-idle"));
   CHECK(misfit_in(own + "eviction lru").ends_with("can only be none"));

@@ -95,6 +95,7 @@ IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_
     gate_.pass(stores);
     if (task.ok()) task.may_yield() ? take_snapshot() : take_private_snapshot();
   } while (gate_.has_lost_keys() && ++attempts < kAttemptsMax);
+  if (attempts < kAttemptsMax) gate_.rely_on_snapshot();
 }
 
 void IndexView::take_snapshot() {
@@ -300,13 +301,16 @@ void IndexView::read_in(std::span<Shard* const> locked, LockMode mode, Reads& re
     Shard& shard = shards.of(reads.next().position);
     if (writes_through_ && mode == LockMode::kShared && !shard.outbox.empty()) return;
     const bool has_changed = index_->has_changed_after(batch_, shard.lock.id());
+    bool is_found = false;
     const auto visit_entry = [&](const Entry& entry) {
       const Key key(entry.key(), reads.next().position);
       if (search::id_of(key) != reads.next()) return;
+      is_found = true;
       const bool has_lost_fields = entry.next_deadline_ms() < now.unix_ms;
       read_key(shard, reads, {key, entry, now.unix_ms}, has_changed || has_lost_fields);
     };
     reading_.visit_position(shard.keyspace, 0, reads.next().position, std::cref(visit_entry));
+    if (!is_found) gate_.note_missing_key();
     reads.left = reads.left.subspan(1);
   } while (!reads.left.empty() &&
            shards.index_of(reads.next().position) <= locked.back()->lock.id() && task_.ok() &&
@@ -327,6 +331,7 @@ void IndexView::read_key(Shard& shard, Reads& reads, const search::StoredKey& ke
     reads.visit(reads.left[0], {key.key, *whole, key.now_ms}, may_differ);
   } else if (whole.fault() == tier::Fault::kDamaged && task_.may_yield()) {
     reads.damaged.emplace_back(key.key.bytes);
+    gate_.note_missing_key();
   } else {
     task_.fail(UnreadableValue(key.key.bytes, whole.fault()).error());
   }

@@ -100,6 +100,7 @@ void StoreLoader::run(size_t index) {
     if (!query.empty()) {
       wake();  // another thread takes the rest
       ask(link, query);
+      if (context_.store.mirror != nullptr) context_.mirror_thread.wake();
     } else if (index == 0 && is_due) {
       const MaybeStoreFailure failed = link.ping();
       failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,

@@ -28,7 +28,6 @@ class StoreLoader {
   bool begin_fill();
   bool is_filling() const { return is_filling_.load(); }
   bool may_ask() const;
-  void ask(StoreLink& link, std::span<const FetchPointer> loads);  // and fires them
 
  private:
   static constexpr size_t kQueryKeysMax = 100;
@@ -37,6 +36,7 @@ class StoreLoader {
   bool may_fill() const;
   bool is_failing() const;
   std::vector<FetchPointer> next_query();
+  void ask(StoreLink& link, std::span<const FetchPointer> loads);
   bool may_be_key_specific(StoreLink& link, std::span<const FetchPointer> loads,
                            const StoreFailure& failure) const;
   void note_failure(const Fetch& load, const StoreFailure& failure);

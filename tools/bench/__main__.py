@@ -469,7 +469,8 @@ def parse_options() -> argparse.Namespace:
     check_trace_options(parser, options)
     check_command_options(parser, options)
     have_places = has_only(options, "search", "tier", "hosts", "eviction", "archive")
-    if options.write_docs and not (options.compare or have_places or options.rows in ("follow", "mirror", "json,bloom")):
+    have_places = have_places or options.rows in ("follow", "mirror", "json,bloom")
+    if options.write_docs and not (options.compare or have_places):
         parser.error("--write-docs needs --compare, `--rows json,bloom`, or follow, mirror, search, tier, hosts, "
                      "eviction or archive")
     if options.tier_floor and not os.path.isfile(options.tier_floor):

@@ -63,8 +63,8 @@ void QueryGate::await_whole(const StorePointer& store) {
   const int64_t until_ms = now_ms + std::min(kWholeMostMs, (task_.deadline_ms() - now_ms) / 2);
   while (task_.ok()) {
     const SignalPointer change = store->next_change();
-    const uint64_t losses = mirror.losses();
-    if (mirror.is_whole()) return void(mirrors_.emplace_back(store, losses));
+    Passed passed{store, mirror.gaps(), mirror.losses()};
+    if (mirror.is_whole()) return mirrors_.push_back(std::move(passed));
     if (!task_.may_yield() || monotonic_clock_ms() >= until_ms)
       return task_.fail(not_whole(*store) + progress_of(mirror.stats()));
     store->wake();
@@ -73,8 +73,9 @@ void QueryGate::await_whole(const StorePointer& store) {
 }
 
 const Store* QueryGate::first_with_loss() const {
-  for (const auto& [store, losses] : mirrors_) {
-    if (store->mirror->losses() != losses) return store.get();
+  for (const auto& [store, gaps, losses] : mirrors_) {
+    if (has_snapshot_ ? store->mirror->gaps() != gaps : store->mirror->losses() != losses)
+      return store.get();
   }
   return nullptr;
 }

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <utility>
 #include <vector>
 
 #include "executor/tasks/task.h"
@@ -26,14 +25,23 @@ class QueryGate {
 
   void pass(const std::vector<StorePointer>& stores);                  // or it fails the task
   bool has_lost_keys() const { return first_with_loss() != nullptr; }  // since the last pass()
+  // A snapshot of an index has all keys. From now on a lost key matters only if the task misses it.
+  void rely_on_snapshot() { has_snapshot_ = true; }
+  void note_missing_key() { has_snapshot_ = false; }
 
  private:
+  struct Passed {
+    StorePointer store;
+    uint64_t gaps, losses;  // as its Mirror counts them
+  };
+
   void await_open(Store& store);
   void await_whole(const StorePointer& store);
   const Store* first_with_loss() const;
 
   Task& task_;
-  std::vector<std::pair<StorePointer, uint64_t>> mirrors_;  // each with its Mirror::losses()
+  std::vector<Passed> mirrors_;
+  bool has_snapshot_ = false;
 };
 
 }  // namespace cobnut

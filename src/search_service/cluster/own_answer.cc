@@ -162,6 +162,7 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   QueryGate gate(task);  // The same holds while a mirror is not whole.
   if (task.ok() && index != nullptr && request.is_query())
     gate.pass(covered_stores(task.server, index->definition()));
+  gate.rely_on_snapshot();
   if (!task.admit()) return answer;
 
   const uint32_t key_losses = state.key_losses.load();

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "executor/eviction/eviction_round.h"
 #include "executor/stores/write_basis.h"
+#include "store/child_program.h"
 
 namespace cobnut::store {
 
@@ -18,18 +20,13 @@ std::vector<Key> sorted_keys(std::span<const std::string> names) {
 }
 
 // A client's write may cancel a load.
-bool MirrorBatch::run(StoreLoader& loader, StoreLink& link, std::span<const std::string> names) {
+bool MirrorBatch::run(std::span<const std::string> names) {
   constexpr int kAttemptsMax = 8;
   std::vector<Key> keys = sorted_keys(names);
   for (int attempt = 1; !keys.empty(); attempt++, keys = std::exchange(cancelled_, {})) {
     is_last_attempt_ = attempt == kAttemptsMax;
     const bool has_begun = begin_loads(keys);
-    std::vector<FetchPointer> fetches;
-    for (const Load& load : loads_) {
-      if (load.fetch != nullptr) fetches.push_back(load.fetch);
-    }
-    if (!fetches.empty()) loader.ask(link, fetches);  // Commands may have joined them.
-    for (const FetchPointer& fetch : std::exchange(fetches, {})) row_bytes += fetch->row.bytes();
+    loader_.wake();
     cold_.load();
     if (!has_begun || !apply_loads()) return false;
   }
@@ -53,8 +50,11 @@ bool MirrorBatch::begin_loads(std::span<const Key> keys) {
     FetchPointer& fetch = loads_.emplace_back(Load{key, nullptr}).fetch;
     if (!mirror_.keeps(key) || change_for_miss(shard.outbox, key.bytes, keyspace.now_ms())) return;
     fetch = std::make_shared<Fetch>(key.bytes, keyspace.clock_ms(), role_epoch_);
-    fetch->wanted_until_ms.store(keyspace.clock_ms() + store_.timeout_ms.load());
+    fetch->wanted_until_ms.store(keyspace.clock_ms() +
+                                 std::max(store_.timeout_ms.load(), kDriverLeastMs));
     prepare_reload(store_, shard, key, *fetch);
+    has_all = loader_.submit(fetch);
+    if (!has_all) return;
     shard.fetches.outdate(key.bytes);
     shard.fetches.add(fetch);
     const Entry* const entry = server_.tier != nullptr ? keyspace.reader(0).find(key) : nullptr;
@@ -63,12 +63,17 @@ bool MirrorBatch::begin_loads(std::span<const Key> keys) {
   return for_each_locked(context_, keys, begin) && has_all;
 }
 
-// A slice runs on a loop, since admission reads the options.
+// A slice runs on a loop, since admission reads the options. Later rows are loaded meanwhile.
 bool MirrorBatch::apply_loads() {
   constexpr size_t kSliceRows = 100;
   for (std::span<const Load> left = loads_; !left.empty();) {
     if (!is_current(monotonic_clock_ms())) return false;
     const std::span<const Load> slice = left.first(std::min(left.size(), kSliceRows));
+    const auto is_asked = [](const Load& load) { return load.fetch && !load.fetch->has_fired(); };
+    if (std::ranges::any_of(slice, is_asked)) {
+      context_.mirror_thread.wait_for(std::chrono::milliseconds(10));
+      continue;
+    }
     std::vector<Shard*> shards;
     for (const Load& load : slice) {
       Shard* const shard = &server_.shards.of(load.key.position);
@@ -101,6 +106,7 @@ bool MirrorBatch::apply_slice(std::span<const Load> slice, std::span<Shard* cons
   const ShardSet held(server_.shards, shards);
   Keys keys(server_.shards, 0, first.now_ms(), &held, effects);
   for (const Load& load : slice) {
+    if (load.fetch != nullptr) row_bytes += load.fetch->row.bytes();
     if (mirror_.awaits_load(load.key)) apply(keys, load);
     Shard& shard = server_.shards.of(load.key.position);
     const bool is_unshared = load.fetch.use_count() == 2;  // only this batch and the shard have it
@@ -126,7 +132,9 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
     return keys.peek(key) ? mirror_.end_load(key) : put(keys, key, if_live(unsent->row));  // O2
   if (fetch == nullptr || (!fetch->is_outdated && shard.fetches.find(key.bytes) != fetch))
     return is_last_attempt_ ? void(drop_row(shard, key)) : cancelled_.push_back(key);
-  if (!fetch->error.empty()) return fail(key, MirrorState::kFailing, fetch->error);
+  if (!fetch->error.empty())
+    return fail(key, MirrorState::kFailing,
+                "key '" + printable(key.bytes, 100) + "': " + fetch->error);
   std::forward_list<StoreRow> laid_over;
   const StoreRow* const row = if_live(row_with_pending(store_, *fetch, laid_over));
   shard.fetches.note_use(fetch);

@@ -1,4 +1,4 @@
-// Loads some marked keys of a mirror with one query, and makes memory equal to their rows. Its
+// Loads some marked keys of a mirror, and makes memory equal to their rows. Its
 // fetches stand in the shards' tables as those of commands do, so the same rules cancel and outdate
 // them (O3). Owner: the mirror's thread.
 #pragma once
@@ -37,11 +37,11 @@ bool for_each_locked(StoreContext& context, std::span<const Key> keys, F f) {
 
 class MirrorBatch {
  public:
-  MirrorBatch(StoreContext& context, uint64_t role_epoch, uint64_t resets)
-      : context_(context), role_epoch_(role_epoch), resets_(resets) {}
+  MirrorBatch(StoreContext& context, StoreLoader& loader, uint64_t role_epoch, uint64_t resets)
+      : context_(context), loader_(loader), role_epoch_(role_epoch), resets_(resets) {}
 
   // True: each key has its row, or is among `failed`. False: the map is shut, or was reset.
-  bool run(StoreLoader& loader, StoreLink& link, std::span<const std::string> names);
+  bool run(std::span<const std::string> names);
 
   std::vector<std::string> failed;  // They keep their marks, and are not served.
   MirrorState trouble = MirrorState::kWhole;
@@ -63,6 +63,7 @@ class MirrorBatch {
   void fail(const Key& key, MirrorState why, Bytes error);
 
   StoreContext& context_;
+  StoreLoader& loader_;
   Server& server_ = context_.server;
   Store& store_ = context_.store;
   Mirror& mirror_ = *store_.mirror;

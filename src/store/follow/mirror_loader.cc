@@ -88,8 +88,8 @@ bool MirrorLoader::load_marked() {
 
 // A batch grows until its rows take about kMirrorBatchBytes.
 bool MirrorLoader::load(std::span<const std::string> names) {
-  MirrorBatch batch(context_, role_epoch_, resets_);
-  const bool is_done = batch.run(loader_, link_, names);
+  MirrorBatch batch(context_, loader_, role_epoch_, resets_);
+  const bool is_done = batch.run(names);
   const size_t fitting = names.size() * kMirrorBatchBytes / std::max<size_t>(batch.row_bytes, 1);
   batch_keys_ = std::clamp<size_t>(std::min(2 * batch_keys_, fitting), 1, kMirrorBatchKeysMax);
   if (batch.trouble == MirrorState::kFailing) batch_keys_ = std::min(batch_keys_, kBatchKeysLeast);
