@@ -92,7 +92,12 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
   for (const Bytes key : keys)
     has_hashes ? add({"HGETALL", row_key(key)}) : mget.push_back(row_key(key));
   if (!has_hashes) add(mget);
-  for (const Bytes key : keys) add({"PEXPIRETIME", row_key(key)});
+  // The expiry also tells a row of NULLs from none, which only a write needs to know.
+  const bool asks_expiry =
+      !source_.mirrors || !source_.is_sql() || store_.has_expiry || store_.writes();
+  for (const Bytes key : keys.first(asks_expiry ? keys.size() : 0))
+    add({"PEXPIRETIME", row_key(key)});
+  const ParsedReply never{.kind = Reply::kInteger, .integer = kNoExpiry};
   if (MaybeStoreFailure failed = source_.kind == "http" ? talk() : exchange()) return failed;
   if (replies_[0].is(Reply::kError)) return failure_in(replies_[0].text);
   const std::span<const ParsedReply> values = has_hashes ? replies_ : replies_[0].elements;
@@ -100,7 +105,8 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
   results->assign(keys.size(), {});
   std::vector<RedisStore::Loaded> incomplete;
   for (size_t i = 0; i < keys.size(); i++) {
-    const ParsedReply &value = values[i], &expiry = replies_[replies_.size() - keys.size() + i];
+    const ParsedReply& value = values[i];
+    const ParsedReply& expiry = asks_expiry ? replies_[replies_.size() - keys.size() + i] : never;
     if (value.is(Reply::kError) || expiry.is(Reply::kError)) {
       (*results)[i].failed = failure_in(value.is(Reply::kError) ? value.text : expiry.text);
       continue;

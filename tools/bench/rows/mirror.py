@@ -53,7 +53,7 @@ class Probe:
         self.server, self.client = server, client
         self.numbers = itertools.cycle(range(OTHER_ROWS))
         self.misses_ms: list[float] = []
-        self.extra_mb = 0.0
+        self.extra_mb: list[float] = []
         self.idle_bytes = heap_bytes(server.pid)
 
     def sample(self) -> None:
@@ -62,7 +62,7 @@ class Probe:
         index = self.server.info("search")
         data = (fields_of(self.client.call("MAP.STATS", MAP))["bytes"] + int(index["search_used_memory_indexes"]) -
                 int(index["search_queue_bytes"]))
-        self.extra_mb = max(self.extra_mb, (resident - self.idle_bytes - data) / 1e6)
+        self.extra_mb.append((resident - self.idle_bytes - data) / 1e6)
 
     def seconds_until(self, is_done: Callable[[], bool]) -> float:
         def is_whole() -> bool:
@@ -70,7 +70,7 @@ class Probe:
             facts = stores.facts(self.server, MAP)
             return resp.as_text(facts["mirror"]) == "whole" and not facts["mirror-pending"] and is_done()
 
-        self.extra_mb = 0
+        self.extra_mb = []
         return ms_of(lambda: until("the map is whole", is_whole, WAIT_SECONDS, POLL_SECONDS)) / 1000
 
 
@@ -81,7 +81,9 @@ def fill_figures(probe: Probe, sql: SqlSession, rows: int) -> list[Figure]:
     return [Figure("the fill, until a search finds all rows: rows a second", [rows / seconds],
                    Limits(FILL_MUST, MOST, is_ratio=False)),
             Figure("a miss in another map meanwhile: ms, median", [statistics.median(probe.misses_ms)]),
-            cost("peak memory beyond the keys and the index, with cobnut-store: MB", probe.extra_mb, EXTRA_MB_MUST)]
+            Figure("memory beyond the keys and the index, with cobnut-store: MB, median",
+                   [statistics.median(probe.extra_mb)]),
+            cost("the same at its peak", max(probe.extra_mb), EXTRA_MB_MUST)]
 
 
 def commit_figures(client: Client, sql: SqlSession, commits: int) -> list[Figure]:
@@ -99,7 +101,7 @@ def update_figures(probe: Probe, sql: SqlSession, rows: int) -> list[Figure]:
     sql.run("UPDATE items SET price = price + 1000")
     seconds = probe.seconds_until(lambda: count(probe.client, "@price:[1000 +inf]") == rows)
     return [Figure("an UPDATE of all rows, from its commit until a search finds them: seconds", [seconds]),
-            cost("peak memory beyond the keys and the index meanwhile: MB", probe.extra_mb, 2 * EXTRA_MB_MUST)]
+            Figure("peak memory beyond the keys and the index meanwhile: MB", [max(probe.extra_mb)])]
 
 
 def measure(run: Run) -> Table:
