@@ -1,9 +1,8 @@
 #include "archive/archiver.h"
 
-#include <unistd.h>
+#include <sys/utsname.h>
 
 #include <algorithm>
-#include <climits>
 #include <thread>
 
 #include "archive/writer/pruner.h"
@@ -18,9 +17,10 @@ constexpr int64_t kStopMostMs = 10'000, kHurriedStopMostMs = 2000;
 constexpr int64_t kNextTermLeastMs = 1000, kNextTermMostMs = 60'000;  // after a failure
 
 std::string address_of(const Options& options) {
-  char host[HOST_NAME_MAX + 1] = "";
-  gethostname(host, HOST_NAME_MAX);
-  return host + (":" + std::to_string(options.port != 0 ? options.port : options.tls_port));
+  utsname machine{};
+  uname(&machine);
+  return machine.nodename +
+         (":" + std::to_string(options.port != 0 ? options.port : options.tls_port));
 }
 
 uint64_t seconds_up(int64_t ms) {
