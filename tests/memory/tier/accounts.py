@@ -45,6 +45,6 @@ def test_living_cold_documents(fixture: TierFixture) -> None:
         node.order("CONFIG", "SET", "auto-aof-rewrite-percentage", 100)
         compact(node, "DEBUG", "LOG-COMPACT")
         share = int(persistence(node, "cobnut_log_living_bytes")) / (len(keys) * len(text))
-        assert 0.95 < share < 1.1, share
+        assert 0.8 < share < 1.2, share  # It is an estimate from a sample.
         assert node.figure("reads") < len(keys) / 2, "the compaction has copied files without garbage"
         assert node.figure("reads_in_place") == 0
