@@ -54,9 +54,12 @@ std::string summary(Bytes doc) {
                                                     : doc.substr(0, doc.find_first_of(";:")));
 }
 
-void add_actions(std::string& out) {
+// The short help has only one line for the archive, so that it fits a screen.
+void add_actions(std::string& out, bool is_short) {
+  using enum CommandLine::Action;
   for (const ActionFlag& action : action_flags()) {
-    if (!action.doc.empty())
+    const bool is_detail = is_short && (action.action == kListArchive || action.action == kRestore);
+    if (!action.doc.empty() && !is_detail)
       out += "  " + padded(std::string(action.flag)) + std::string(action.doc) + "\n";
   }
 }
@@ -154,8 +157,10 @@ std::string help_text() {
   }
   out += "  " + padded("--map") + "A policy for a group of keys: 'page:* max-size 1gb ttl 5m'\n";
   out += "\nOther flags:\n";
-  add_actions(out);
-  return out + "\nFlags override stdin (-), which overrides the file.\n";
+  add_actions(out, true);
+  out +=
+      "  " + padded("--restore") + "With a URL: restore an archive, which --list-archive shows.\n";
+  return out + "Flags override stdin (-), which overrides the file.\n";
 }
 
 std::string help_text_all() {
@@ -164,7 +169,7 @@ std::string help_text_all() {
       "A cache server that speaks Redis's protocol. FILE is TOML (conf/reference.toml) or in the "
       "syntax of redis.conf;\n"
       "- reads one from stdin. Flags override the file.\n\n";
-  add_actions(out);
+  add_actions(out, false);
   Bytes table;
   std::string doc;
   for (const Option& option : option_table()) {

@@ -71,6 +71,7 @@ Options all_changed() {
                                      std::string("0.2"),
                                      std::string("7.2.4"),
                                      std::string("a:1 b:1 c:1"),
+                                     std::string("3d"),
                                      std::string("s3://b"),
                                      std::string("http://h")}) {
       if (set_option_text(changed, option, value) || option_is_default(changed, option)) continue;
