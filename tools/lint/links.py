@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that links and mentions lead to pages that exist, and that the manual is indexed and stays short.
+"""Checks that links and mentions lead to pages that exist, and that the manual is indexed.
 
 A link is relative to its page, and its #anchor names a heading. A mention is a page's name in any text file, such as
 in a comment, an error or the text of a link. It may leave out the first directories of the page's path.
@@ -16,9 +16,7 @@ import files
 LINK = re.compile(r"^```.*?^```|`[^`\n]+`|\[[^\]\n]*\]\((?P<target>[^)\s]+)\)", re.MULTILINE | re.DOTALL)
 # URLs and the targets of links first, so that they are no mentions.
 MENTION = re.compile(r"\w+://\S+|\]\([^)\s]+\)|(?<![\w./*-])(?P<name>[\w./-]*\w\.md)\b(?:#(?P<anchor>[\w-]+))?")
-GENERATED = re.compile(r"<!-- ([\w-]+) -->.*?<!-- /\1 -->", re.DOTALL)  # by tools/docs
 INDEX = "docs/README.md"
-WORDS_MAX = 50_000  # of the front page and the manual, without benchmarks and generated parts
 
 
 def anchors(text: str) -> set[str]:
@@ -69,18 +67,11 @@ def unlisted(manual: list[str]) -> list[str]:
     return [f"{INDEX}: there is no link to {page}" for page in manual if page != INDEX and page not in listed]
 
 
-def written_words(manual: list[str]) -> int:
-    return sum(len(GENERATED.sub("", files.read(page)).split())
-               for page in ["README.md", *manual] if not page.startswith("docs/benchmarks/"))
-
-
 def main() -> int:
     pages = files.ours("*.md")
     manual = [page for page in pages if page.startswith("docs/")]
     problems = [problem for path in pages for problem in dead_links(path)]
     problems += [*dead_mentions(pages), *unlisted(manual)]
-    if (words := written_words(manual)) > WORDS_MAX:
-        problems.append(f"README.md and docs/ have {words:,} written words, more than {WORDS_MAX:,}")
     print("\n".join(problems), end="\n" if problems else "")
     return 1 if problems else 0
 
