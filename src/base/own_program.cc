@@ -36,14 +36,14 @@ std::string pin_own_symbols() {
 constexpr size_t kBytes = 8;
 
 // Notes are a header, a name and a text, each rounded up to 4 bytes.
-constexpr size_t padded(size_t size) { return (size + 3) / 4 * 4; }
+constexpr size_t note_aligned(size_t size) { return (size + 3) / 4 * 4; }
 
 void find_in_notes(const char* at, size_t size, std::string& id) {
   ElfW(Nhdr) note;
   while (size >= sizeof note) {
     memcpy(&note, at, sizeof note);
-    const size_t text = sizeof note + padded(note.n_namesz);
-    const size_t end = text + padded(note.n_descsz);
+    const size_t text = sizeof note + note_aligned(note.n_namesz);
+    const size_t end = text + note_aligned(note.n_descsz);
     if (end > size) return;
     if (note.n_type == NT_GNU_BUILD_ID && note.n_namesz == 4 &&
         memcmp(at + sizeof note, "GNU", 4) == 0)

@@ -90,8 +90,8 @@ constexpr Option yes_no(Bytes name, Bytes initial, Bytes missing, const RowExtra
 constexpr Option text(Bytes name, Bytes initial, Bytes missing, const RowExtras& more = {}) {
   return row(StoredKind::kText, name, initial, missing, more);
 }
-constexpr Option name_of(std::span<const Bytes> names, Bytes name, Bytes initial, Bytes missing,
-                         const RowExtras& more = {}) {
+constexpr Option one_of_names(std::span<const Bytes> names, Bytes name, Bytes initial,
+                              Bytes missing, const RowExtras& more = {}) {
   Option option = row(StoredKind::kName, name, initial, missing, more);
   option.names = names;
   return option;
@@ -127,12 +127,12 @@ const Option kRedisTable[] = {
            {.hidden = true}),
     yes_no("no-appendfsync-on-rewrite", "no", kOwnLog),
     yes_no("rdb-del-sync-files", "no", kOneSync),
-    name_of(kVersionCheck, "rdb-version-check", "strict", kKnownFiles),
+    one_of_names(kVersionCheck, "rdb-version-check", "strict", kKnownFiles),
     yes_no("rdb-save-incremental-fsync", "yes", kSyncsInPieces),
-    name_of(kSanitize, "sanitize-dump-payload", "no", kSanitizesAlways),
+    one_of_names(kSanitize, "sanitize-dump-payload", "no", kSanitizesAlways),
     // -- redis: replication
     yes_no("dual-channel-replication-enabled", "no", kOneSync),
-    name_of(kDisklessLoad, "repl-diskless-load", "disabled", kOneSync),
+    one_of_names(kDisklessLoad, "repl-diskless-load", "disabled", kOneSync),
     yes_no("repl-diskless-sync", "yes", kOneSync),
     number("repl-diskless-sync-delay", "5", 0, INT_MAX, kOneSync),
     number("repl-diskless-sync-max-replicas", "0", 0, INT_MAX, kOneSync),
@@ -148,7 +148,7 @@ const Option kRedisTable[] = {
     number("cluster-announce-client-port", "0", 0, 65535, kOneAddress),
     number("cluster-announce-client-tls-port", "0", 0, 65535, kOneAddress),
     number("cluster-compatibility-sample-ratio", "0", 0, 100, kNoSampling),
-    name_of(kSaveBehaviors, "cluster-config-save-behavior", "sync", kSavesNodes),
+    one_of_names(kSaveBehaviors, "cluster-config-save-behavior", "sync", kSavesNodes),
     refused(number("cluster-databases", "1", 1, INT_MAX, kOneDatabase)),
     number("cluster-message-gossip-perc", "10", 1, 100, kOwnGossip, {.hidden = true}),
     memory("cluster-slot-migration-handoff-max-lag-bytes", "1048576", 0, INT64_MAX, kOwnMoves),
@@ -210,7 +210,7 @@ const Option kRedisTable[] = {
     number("min-string-size-avoid-copy-reply-threaded", "65536", 0, INT_MAX, kOwnThreads,
            {.hidden = true}),
     yes_no("mptcp", "no", kNoMultipath),
-    name_of(kOomScore, "oom-score-adj", "no", kNoOomScore),
+    one_of_names(kOomScore, "oom-score-adj", "no", kNoOomScore),
     text("oom-score-adj-values", "0 200 800", kNoOomScore,
          {.is_multi_arg = true, .check = check_oom_values}),
     number("prefetch-batch-max-size", "16", 0, 128, kOwnThreads),

@@ -9,10 +9,8 @@
 #include "base/version.h"
 #include "metrics/metric_rows.h"
 
-namespace cobnut {
+namespace cobnut::metric_rows {
 namespace {
-
-using namespace metric_rows;  // NOLINT(google-build-using-namespace): the words of every row
 
 constexpr int64_t kSecondsPerDay = 86400;
 
@@ -573,8 +571,12 @@ const Metric kMetricTable[] = {
 };
 
 }  // namespace
+}  // namespace cobnut::metric_rows
+
+namespace cobnut {
 
 std::span<const Metric> metric_table() {
+  using namespace metric_rows;  // NOLINT(google-build-using-namespace): all rows are there
   static const std::vector<Metric> all = [] {
     std::vector<Metric> rows(std::begin(kMetricTable), std::end(kMetricTable));
     const std::span<const Metric> archive = archive_metrics();

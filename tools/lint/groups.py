@@ -29,6 +29,7 @@ UNQUALIFIED_WORD = re.compile(r"(?<!::|->)(?<!\.)\b\w+")
 ALIAS = re.compile(r"^using (?:\w+::)*(\w+).*", re.M)
 PLAIN_ENUM = re.compile(r"^enum (?!class)[^;]*", re.M)
 CONSTANTS = re.compile(r"^(?:inline )?const[^;]*", re.M)  # one statement may define several
+ANNOTATION = re.compile(r" GUARDED_BY\(\w+\)")  # it follows the name of a variable
 EXTERN = re.compile(r"^extern .* (\w+);", re.M)  # the same thing in every file
 # A namespace of one line ends without a comment.
 NAMESPACE_EDGE = re.compile(r"^namespace ([\w:]*) ?\{$|^\}  // namespace|^\w.*\n(?<!\{\n)\}$|\Z", re.M)
@@ -38,6 +39,7 @@ UNDEFINED = re.compile(r"^#undef (\w+)", re.M)
 
 
 def names_in(code: str) -> set[str]:
+    code = ANNOTATION.sub("", code)
     names = TYPE.findall(code) + FUNCTION_OR_VARIABLE.findall(code)
     names += re.findall(r"\bk[A-Z]\w*", " ".join(PLAIN_ENUM.findall(code)))
     names += re.findall(r",\s+(k[A-Z]\w*) = ", " ".join(CONSTANTS.findall(code)))

@@ -14,18 +14,19 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kWarningPeriodMs = 60'000;
+constexpr int64_t kLoginWarningPeriodMs = 60'000;
 constexpr size_t kWarningsMax = 16;  // different ones in a period, for each direction
 constexpr size_t kShownBytesMax = 80;
 static_assert(kLoginTextBytesMax > acl::kNameBytesMax);
 
-std::string entry_of(const std::string& host, uint16_t bus_port) {
+std::string peer_entry_of(const std::string& host, uint16_t bus_port) {
   return host + ":" + std::to_string(bus_port);
 }
 
 bool may_warn(std::map<std::string, int64_t>& recent, const std::string& what, int64_t now_ms) {
   std::erase_if(recent, [&](const auto& each) { return each.second <= now_ms; });
-  return recent.size() < kWarningsMax && recent.emplace(what, now_ms + kWarningPeriodMs).second;
+  return recent.size() < kWarningsMax &&
+         recent.emplace(what, now_ms + kLoginWarningPeriodMs).second;
 }
 
 // Returns an empty text for kNone, as text_for_callee() does.
@@ -84,7 +85,7 @@ bool LoginGuard::lacks_password() const {
 std::unique_ptr<BusLogin> LoginGuard::call(const std::string& host, uint16_t bus_port) {
   std::string key = lacks_password() ? random_hex(64) : rules_.password_hash;
   return std::make_unique<BusLogin>(
-      LoginHello{.user = rules_.user, .entry = entry_of(host, bus_port), .address = {}},
+      LoginHello{.user = rules_.user, .entry = peer_entry_of(host, bus_port), .address = {}},
       std::move(key));
 }
 
@@ -145,7 +146,7 @@ bool LoginGuard::is_entry_of_another(Bytes entry) const {
       !std::ranges::equal(view->peers, peers, {}, &PeerView::host, &Seed::host))
     return false;
   for (size_t i = 0; i < peers.size(); i++) {
-    if (entry_of(peers[i].host, peers[i].bus_port) == entry) return !view->peers[i].is_myself;
+    if (peer_entry_of(peers[i].host, peers[i].bus_port) == entry) return !view->peers[i].is_myself;
   }
   return false;
 }

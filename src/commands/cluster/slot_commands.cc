@@ -78,13 +78,13 @@ void slot_stats_of_range(Context& cx, Args args) {
   reply_rows(cx, slot_rows(cx, *first, *last));
 }
 
-struct Ranking {
+struct SlotRanking {
   std::optional<size_t> limit;
   std::optional<bool> ascending;
 };
 
 // The error of a malformed request, or nothing.
-Bytes read_ranking(Args args, Ranking* ranking) {
+Bytes read_ranking(Args args, SlotRanking* ranking) {
   for (size_t i = 4; i < args.size(); i++) {
     if (equal_ignore_case(args[i], "limit") && i + 1 < args.size()) {
       const int64_t limit = parse_int(args[++i]).value_or(0);
@@ -107,7 +107,7 @@ void slot_stats_in_order(Context& cx, Args args) {
   const auto metric =
       std::ranges::find_if(metrics, [&](Bytes name) { return equal_ignore_case(args[3], name); });
   if (metric == metrics.end()) return cx.reply.error(err::kSlotMetric);
-  Ranking ranking;
+  SlotRanking ranking;
   if (const Bytes error = read_ranking(args, &ranking); !error.empty())
     return cx.reply.error(error);
   const auto by = static_cast<size_t>(metric - metrics.begin());
