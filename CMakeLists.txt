@@ -39,22 +39,25 @@ add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/emb
                            -P ${CMAKE_SOURCE_DIR}/src/http/embed.cmake)
 add_library(console_files STATIC console_files.cc)
 
-cobnut_part(store_drivers STATIC ${STORE_DRIVER_FILES})
-if(NOT DEV)
-  target_compile_options(store_drivers PRIVATE -O1)  # it mostly waits for a database
-endif()
-target_link_libraries(store_drivers INTERFACE store_libraries)
-
 add_executable(cobnut src/main/main.cc)
 add_executable(cobnut-store src/store_drivers/main.cc)
-add_dependencies(cobnut cobnut-store)  # the server starts the one in its own directory
+add_custom_target(programs)  # the server starts the cobnut-store in its own directory
+add_dependencies(programs cobnut cobnut-store)
 
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT SANITIZE)
   include(tools/cmake/release.cmake)
 else()
   target_link_libraries(cobnut PRIVATE server)
   target_link_libraries(cobnut-store PRIVATE store_drivers base)
+  add_dependencies(cobnut cobnut-store)
 endif()
+
+# Ninja compiles this after the server's files. It then uses the cores that are idle while the server is linked.
+cobnut_part(store_drivers STATIC ${STORE_DRIVER_FILES})
+if(NOT DEV)
+  target_compile_options(store_drivers PRIVATE -O1 ${WITHOUT_SLOW_PASSES})  # it mostly waits for a database
+endif()
+target_link_libraries(store_drivers INTERFACE store_libraries)
 
 if(BUILD_TESTING)
   include(tools/cmake/benches.cmake)

@@ -65,11 +65,11 @@ HAS_TESTS = grep -qsx BUILD_TESTING:BOOL=ON build/CMakeCache.txt
 CONFIGURE_PROGRAM = $(IS_CONFIGURED) || $(CMAKE) -B build $$(test -f build/build.ninja || echo -DBUILD_TESTING=OFF)
 CONFIGURE_TESTS = { $(IS_CONFIGURED) && $(HAS_TESTS); } || $(CMAKE) -B build -DBUILD_TESTING=ON
 # A first build of the server takes about so many minutes on a fast processor, and twice as long on a slow one.
-BUILD_MINUTES = $$((1 + 5 / $(JOBS)))
+BUILD_MINUTES = $$((1 + 9 / $(JOBS)))
 ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its features, with JOBS=$(JOBS)." \
   "That takes $(BUILD_MINUTES) to $$((2 * $(BUILD_MINUTES))) minutes, and only the first time."
 
-OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised) "$(VERSION)"
+OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised)
 
 SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mirror mixed replicas search stores tier tls
 
@@ -100,7 +100,7 @@ program:        ## only the server, as build/cobnut, and build/cobnut-store
 	@tools/setup run
 	@$(CONFIGURE_PROGRAM)
 	@$(ANNOUNCE)
-	@$(call BUILD,build,cobnut)
+	@$(call BUILD,build,programs)
 
 clean:          ## remove the build folders
 	rm -rf build build-dev build-program build-check build-asan build-ubsan build-tsan build-fuzz build-arm64 .cache
@@ -174,8 +174,8 @@ dev:            ## build file by file in build-dev/, for editors and gdb; runs T
 	@tools/setup edit || true
 	@tools/dev $(TESTS)
 
-old-binary:     ## build the release VERSION=0.5.0 of tools/releases.txt, and print its path for --old-binary; OPTIMISED=yes
-	@$(OLD_BINARY)
+old-binary:     ## build the release VERSION=0.6.0 of tools/releases.txt, and print its path for --old-binary; OPTIMISED=yes
+	@$(OLD_BINARY) "$(VERSION)"
 
 build:          ## the release build with the test programs, in build/; UNITY=no compiles file by file
 	@tools/setup run build
@@ -261,7 +261,7 @@ $(SUITES):
 	@tools/setup run test
 	@tools/setup run $$(tests/run --packages $@)
 	@$(CONFIGURE_TESTS)
-	@$(call BUILD,build,cobnut preloads $(if $(filter compaction,$@),note_server))
+	@$(call BUILD,build,programs preloads $(if $(filter compaction,$@),note_server))
 	@tests/run --long $@ $($(shell echo $@ | tr a-z A-Z))
 
 ##@ Other long tests
@@ -279,21 +279,29 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus key_arrivals \
 	    browser browser_cluster browser_keys browser_health browser_health_phone
 
-# Each entry is a suite with its scenarios. The last ones are about the behaviour of one release.
+# Each entry is a suite with those of its scenarios that run a release beside this server. The lists with a version
+# have the scenarios that are about what that release lacks, or does in another way.
 UPGRADES = "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" "maps origin_at_replicas" \
-  "search aggregations_beside_previous_release profile_beside_previous_release synonyms_and_old_replica \
-  search_box_and_old_master" "types suggestions_old_release suggestions_old_target" \
-  "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql \
-  $(if $(filter 0.4.0,$(VERSION)),deleted_row_released_sqlite,released_log_sqlite released_dump_sqlite released_fence_sqlite \
-  released_fence_postgres released_fence_mysql half_upgraded_related_postgres half_upgraded_related_mysql)"
+  "search aggregations_beside_previous_release" \
+  "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql" $(UPGRADES_$(UPGRADE_FROM))
+UPGRADES_OF_SEARCH_BOX = "search profile_beside_previous_release synonyms_and_old_replica search_box_and_old_master" \
+  "types suggestions_old_release suggestions_old_target"
+UPGRADES_OF_OUTBOXES = "stores released_log_sqlite released_dump_sqlite released_fence_sqlite released_fence_postgres \
+  released_fence_mysql half_upgraded_related_postgres half_upgraded_related_mysql"
+UPGRADES_0.4.0 = $(UPGRADES_OF_SEARCH_BOX) "stores deleted_row_released_sqlite"
+UPGRADES_0.5.0 = $(UPGRADES_OF_SEARCH_BOX) $(UPGRADES_OF_OUTBOXES)
+UPGRADES_0.6.0 = $(UPGRADES_OF_OUTBOXES)
+UPGRADE_FROM = $(or $(VERSION),$(shell tail -n 1 tools/releases.txt | cut -d ' ' -f 1))
 
-upgrades:       ## the scenarios that run the release VERSION=0.5.0, or 0.4.0, beside this server
-	@$(OLD_BINARY)
+upgrades:       ## the last release, or VERSION=0.5.0, beside this server; then that release's own scenarios against this server
+	@$(OLD_BINARY) $(UPGRADE_FROM)
 	@tools/setup run check
 	@$(CONFIGURE_TESTS)
-	@$(call BUILD,build,$(if $(filter build/cobnut,$(PROGRAM)),cobnut) preloads)
-	@old=$$($(OLD_BINARY)); failed=; for scenarios in $(UPGRADES); do \
+	@$(call BUILD,build,$(if $(filter build/cobnut,$(PROGRAM)),programs) preloads note_server)
+	@old=$$($(OLD_BINARY) $(UPGRADE_FROM)); failed=; for scenarios in $(UPGRADES); do \
 	  tests/run $$scenarios --binary "$(PROGRAM)" --old-binary "$$old" || failed="$$failed $${scenarios%% *}"; done; \
+	  test ! -f tests/releases/$(UPGRADE_FROM).txt || python3 -m tests.releases.run $(UPGRADE_FROM) --binary "$(PROGRAM)" \
+	    $(TESTS) || failed="$$failed those-of-$(UPGRADE_FROM)"; \
 	  test -z "$$failed" || { echo "These suites have failed:$$failed" >&2; exit 1; }
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
@@ -331,7 +339,7 @@ arm64:          ## cross-build for arm64 in build-arm64/, and run the tests unde
 	@tools/run_tests $(ARM64) --server $(ARM64)/emulated/cobnut -L emulated $(TESTS)
 
 arm64-package: arm64-configure ## cross-build a Debian package for arm64, in build/
-	@$(call BUILD,$(ARM64),cobnut)
+	@$(call BUILD,$(ARM64),programs)
 	@$(MAKE) --no-print-directory arm64-package-files
 
 arm64-configure:

@@ -1,4 +1,4 @@
-"""Outboxes that pass between this server and --old-binary, which is version 0.4.0 or 0.5.0."""
+"""Outboxes that pass between this server and --old-binary, which is version 0.4.0 or later."""
 from typing import cast
 from unittest import SkipTest
 
@@ -31,6 +31,7 @@ INSERT INTO marked VALUES ('{TAG}0', 'own', 0);
 OWN_SQL = ('load "SELECT id, body FROM marked WHERE id = ANY($1) AND gone = 0" '
            'save "INSERT INTO marked VALUES ($1, $2, 0) ON CONFLICT (id) DO UPDATE SET body = excluded.body, gone = 0" '
            'delete "UPDATE marked SET gone = 1 WHERE id = $1"')
+WITH_RELATED_TABLES = ("0.5.0", "0.6.0")  # the releases that order the writes of related tables
 DELAYED = ["folders", "notes", "marked"]
 
 
@@ -108,7 +109,7 @@ def await_backup(fixture: StoreFixture, master: StoreNode) -> None:
 @with_each("postgres", "mysql")
 def test_half_upgraded(fixture: StoreFixture, table: RemoteTable) -> None:
     """an outbox passes between --old-binary and this server in both directions, by handovers, kills and the log"""
-    old = released(fixture, "0.4.0", "0.5.0")
+    old = released(fixture, "0.4.0", *WITH_RELATED_TABLES)
     application = Application(fixture, table)
     fixture.programs = [old, fixture.binary]
     fixture.flags += ["--backup-count", "1", *QUICK_FAILOVER, *DURABLE]
@@ -159,7 +160,7 @@ def check_related(chain: Chain, levels: int = 3) -> None:
 
 
 def serve_released(chain: Chain, *flags: object) -> StoreNode:
-    program = released(chain.fixture, "0.5.0")
+    program = released(chain.fixture, *WITH_RELATED_TABLES)
     chain.use(cast(StoreNode, chain.fixture.server(chain.maps(), "--save", "", *flags, program=program)))
     return chain.node
 
@@ -173,7 +174,7 @@ def upgrade(chain: Chain) -> None:
 
 @with_each_sql
 def test_released_log(fixture: StoreFixture, table: AnyTable) -> None:
-    """the outboxes of related tables in a log of version 0.5.0 are sent whole, also after its compaction"""
+    """the outboxes of related tables in a log of a release are sent whole, also after its compaction"""
     chain = Chain(fixture, table)
     for compacts in (False, True):
         node = serve_released(chain, *DURABLE)
@@ -188,7 +189,7 @@ def test_released_log(fixture: StoreFixture, table: AnyTable) -> None:
 
 @with_each_sql
 def test_released_dump(fixture: StoreFixture, table: AnyTable) -> None:
-    """the outboxes of related tables in a dump.rdb of version 0.5.0 are set aside, and sent whole after RETRY"""
+    """the outboxes of related tables in a dump.rdb of a release are set aside, and sent whole after RETRY"""
     chain = Chain(fixture, table)
     serve_released(chain)
     fill_related(chain)
@@ -207,8 +208,8 @@ def test_released_dump(fixture: StoreFixture, table: AnyTable) -> None:
 @long
 @with_each("postgres", "mysql")
 def test_half_upgraded_related(fixture: StoreFixture, table: RemoteTable) -> None:
-    """the outboxes of related tables pass between version 0.5.0 and this server in both directions, by two failovers"""
-    fixture.programs = [released(fixture, "0.5.0"), fixture.binary]
+    """the outboxes of related tables pass between a release and this server in both directions, by two failovers"""
+    fixture.programs = [released(fixture, *WITH_RELATED_TABLES), fixture.binary]
     chain = Chain(fixture, table, TAG)
     fixture.flags += ["--backup-count", "1", *QUICK_FAILOVER, *DURABLE]
     fixture.flags += [word for name, fields in chain.maps().items() for word in ("--map", f"{name} {fields}")]
@@ -226,7 +227,7 @@ def test_half_upgraded_related(fixture: StoreFixture, table: RemoteTable) -> Non
 
 @with_each_sql
 def test_released_fence(fixture: StoreFixture, table: AnyTable) -> None:
-    """version 0.5.0 and this server find each other's names taken, and RETRY takes them, in both directions"""
+    """a release and this server find each other's names taken, and RETRY takes them, in both directions"""
     chain = Chain(fixture, table)
     old = serve_released(chain)
     chain.await_health()

@@ -17,7 +17,7 @@ endfunction()
 set(smoke_units base memory resp compression keyspace rdb types_bitmap types_bloom types_hash types_hyperloglog
     types_json types_list types_listpack types_member_table types_set types_stream types_string types_zset)
 cobnut_label(smoke ${smoke_units})
-add_dependencies(smoke_tests cobnut preloads)
+add_dependencies(smoke_tests programs preloads)
 
 get_property(fuzz_smokes DIRECTORY PROPERTY TESTS)
 list(FILTER fuzz_smokes INCLUDE REGEX "_fuzz$")
@@ -31,9 +31,9 @@ cobnut_label(quick_tsan ${tsan_units} ${many_threads} ${races})
 cobnut_label(quick_asan ${asan_units} ${many_threads} configuration_test aof_import_test kept_logs_test lifecycle_test
              log_disk_test long_words_test protocol_test random_bytes_test records_test resp3_test security_test)
 
-# .ci/run does not compile these for the release build. It runs them under a sanitizer, except `world`, whose
-# simulator `cluster` runs too. The target ci_tests builds all others.
-set(repeated ${tsan_units} ${asan_units} world)
+# .ci/run does not compile these for the release build. It runs them under a sanitizer. The target ci_tests builds all
+# others.
+set(repeated ${tsan_units} ${asan_units})
 list(REMOVE_ITEM repeated ${smoke_units})
 set_property(TEST ${repeated} APPEND PROPERTY LABELS repeated)
 get_target_property(programs unit_tests MANUALLY_ADDED_DEPENDENCIES)
@@ -45,4 +45,4 @@ add_dependencies(ci_tests server_tests ${programs})
 
 # The longest begin first. ctest knows them by itself only after a run.
 set_tests_properties(eviction_test foreign_master_test own_master_test log_start_test log_test memory_test
-                     keyspace keyspace_random commands commands_random PROPERTIES COST 20)
+                     keyspace keyspace_random commands commands_random world PROPERTIES COST 20)

@@ -50,13 +50,16 @@ foreach(patterns COLD WARM)
   list(REMOVE_ITEM ${patterns}_files ${hot_files})
 endforeach()
 
-cobnut_part(warm OBJECT ${WARM_files})  # Ninja begins in this order, and this takes longest
-cobnut_part(hot_base OBJECT ${BASE_FILES})
+# Ninja begins in this order. The longest units come first, so that no core waits for a long one at the end.
+cobnut_part(warm OBJECT ${WARM_files})
 cobnut_part(hot OBJECT ${hot_files})
 cobnut_part(cold OBJECT ${COLD_files})
+cobnut_part(hot_base OBJECT ${BASE_FILES})
+# These analyses cost the compiler more than they gain in code that is not hot. The warning needs them to be right.
+set(WITHOUT_SLOW_PASSES -fno-tree-pta -fno-ipa-modref -fno-tree-dominator-opts -fira-region=one -Wno-maybe-uninitialized)
 target_compile_options(hot_base PRIVATE -flto)
 target_compile_options(hot PRIVATE -flto)
-target_compile_options(warm PRIVATE -O1)
+target_compile_options(warm PRIVATE -O1 ${WITHOUT_SLOW_PASSES})
 target_compile_options(cold PRIVATE -Og -Wno-maybe-uninitialized)  # that warning needs more optimisation to be right
 
 # cobnut_link_release(PROGRAM parts...). The linker keeps the first copy of an inline function, so hot parts come first.

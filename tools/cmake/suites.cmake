@@ -33,6 +33,7 @@ set_tests_properties(differ PROPERTIES COST 20)
 # These test the tools.
 cobnut_script_test(suite_runner "" python3 -m tests.harness.runner_test)
 cobnut_script_test(suite_catalogue "" python3 -m tests.harness.suites_test)
+cobnut_script_test(release_verdict "" python3 -m tests.releases.run_test)
 cobnut_script_test(compat_results "" env PYTHONPATH=. python3 redis-compat/module_results_test.py)
 cobnut_script_test(request_grammar "" python3 -m tests.differ.grammar_test)
 cobnut_script_test(bench_pages "" python3 -m tools.bench.pages_test)

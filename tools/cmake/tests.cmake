@@ -4,7 +4,7 @@ add_custom_target(unit_tests)    # every test program and fuzz smoke that needs 
 add_custom_target(shared_tests)  # those of the folders whose state several threads share
 add_custom_target(server_tests)  # what the tests over sockets need
 add_custom_target(all_tests)     # all that ctest needs
-add_dependencies(server_tests cobnut preloads note_server)
+add_dependencies(server_tests programs preloads note_server)
 add_dependencies(all_tests unit_tests server_tests)
 
 set(QUICK_TO_COMPILE -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # for tests whose time is spent in the product
@@ -133,7 +133,7 @@ if(TARGET hiredis)
   target_link_libraries(integration_test PRIVATE commands_testing linearizability doctest_main hiredis)
   target_compile_options(integration_test PRIVATE ${QUICK_TO_COMPILE})
   target_precompile_headers(integration_test REUSE_FROM _test_headers)
-  add_dependencies(integration_test cobnut preloads note_server)
+  add_dependencies(integration_test programs preloads note_server)
   add_dependencies(server_tests integration_test)
 endif()
 foreach(file ${socket_tests})
