@@ -1,0 +1,33 @@
+name: Long forms
+
+on:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    runs-on: ubuntu-24.04
+    # ci.yml explains the container.
+    container:
+      image: debian:12
+      options: --init --privileged
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [upgrades, simulation, check, asan, tsan, fuzz, soak, archive, backups, cluster, compaction, compression,
+                 crash, failover, follow, maps, mirror, mixed, replicas, search, stores, tier, tls]
+    steps:
+      - name: Install git and make
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # `make upgrades` builds an earlier commit
+          persist-credentials: false
+      - name: Let root use the runner's clone
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make ${{ matrix.target }}
