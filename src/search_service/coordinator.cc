@@ -56,12 +56,18 @@ std::vector<std::string> Coordinator::tag_values(const IndexPointer& index,
 // The state comes first. If it says that the backfill has ended, the counts have all its keys.
 Coordinator::Report Coordinator::report(const IndexPointer& index) {
   search::IndexState state = index->state();
+  task_.depend_on(index->is_rebuilding() ? index : nullptr);
+  const std::optional<uint64_t> documents = count_while_rebuilding(task_, *index);
+  task_.depend_on(nullptr);
   catch_up(task_, *index);
+  search::IndexStats stats = index->index.stats();
+  stats.documents = documents.value_or(stats.documents);
+  stats.last_serial = std::max(stats.last_serial, stats.documents);
   state.out_of_memory = state.backfilling && task_.indexes.workers.is_out_of_memory();
   state.cursors = task_.indexes.cursors.count_of(index->definition().name);
   state.cursors_max = Cursors::kPerIndexMax;
   state.all_cursors = task_.indexes.cursors.count();
-  return {index->index.stats(), std::move(state)};
+  return {stats, std::move(state)};
 }
 
 // It tests the keys themselves, so it needs no finished backfill and works at maxmemory.

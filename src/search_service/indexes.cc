@@ -184,7 +184,8 @@ Result<IndexSet::Named> Indexes::begin(const CatalogEntry& entry, const IndexSet
       before.index != nullptr && only_adds_fields(before.index->definition(), *definition);
   if (is_altered) named.previous = before.index->is_backfilling() ? before.previous : before.index;
   const auto is_empty = [](const Shard* shard) { return shard->keyspace.size(0) == 0; };
-  auto start = LiveIndex::Start::kBackfill;
+  const bool is_new = cause == Cause::kCommand && before.index == nullptr;
+  auto start = is_new ? LiveIndex::Start::kBackfill : LiveIndex::Start::kRebuild;
   if (cause == Cause::kCommand && std::ranges::all_of(server_.shards, is_empty)) {
     start = LiveIndex::Start::kNoKeys;
   } else if (cause == Cause::kCommand && definition->skip_initial_scan && !is_altered) {

@@ -47,7 +47,8 @@ LiveIndex::LiveIndex(Server& server, Backpressure& backpressure, search::Definit
       extractor(std::move(its_extractor)),
       start(its_start),
       queue(index, server.budget, backpressure),
-      backfilled_shards_(start == Start::kBackfill ? 0 : server.shards.size()) {}
+      backfilled_shards_(
+          start == Start::kBackfill || start == Start::kRebuild ? 0 : server.shards.size()) {}
 
 void LiveIndex::end(IndexPointer successor) {
   successor_ = std::move(successor);
@@ -108,6 +109,7 @@ void LiveIndex::on_changes(ChangedKeys changes) {
     if (Result<Document> document = document_of(changed); document.ok()) {
       note_failure(key.bytes, batch.emplace_back(std::move(*document)));
     } else {
+      is_rebuilt_.store(true);
       has_missed_write_.store(true);
       // Queries that are under way still find the old document, and test its row again (X4).
       batch.push_back({.id = search::id_of(key), .kind = Document::Kind::kRenewed});
@@ -192,8 +194,9 @@ void LiveIndex::backfill_slice() {
     bytes += batch.back().bytes();
     return bytes < ChangeQueue::kChunkBytes / 4 ? KeyScan::Next::kKey : KeyScan::Next::kSlice;
   });
-  if (!batch.empty()) queue.append(std::move(batch));
+  if (!batch.empty()) last_backfill_batch_.store(queue.append(std::move(batch)));
   backfilled_shards_.store(scan_->shard());
+  if (scan_->is_done()) shard_counts.clear();
   if (!read.ok()) stall(read.error());
   if (!read.ok() || !is_backfilling()) queue.note_progress();
 }

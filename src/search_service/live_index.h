@@ -15,6 +15,7 @@
 #include "search/document/extractor.h"
 #include "search/info.h"
 #include "search_service/change_queue.h"
+#include "search_service/document_count.h"
 
 namespace cobnut::search_service {
 
@@ -32,7 +33,12 @@ inline search::StoredKey stored_key(const ScannedKey& at) { return {at.key, at.e
 
 class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
  public:
-  enum class Start : uint8_t { kBackfill, kNoKeys, kSkipKeys };
+  enum class Start : uint8_t {
+    kBackfill,  // FT.CREATE has just defined it
+    kRebuild,   // it needs a backfill too, but clients may know it from before
+    kNoKeys,
+    kSkipKeys,
+  };
   LiveIndex(Server& server, Backpressure& backpressure, search::Definition definition,
             search::Extractor its_extractor, Start its_start);
 
@@ -43,7 +49,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   // Adds what on_changes() would append now for the covered ones. The error is a reply.
   Status add_documents(std::span<const Effects::Change> changes, ChangeQueue::Documents& to) const;
   // Whether a key of this shard may have changed after this batch.
-  // REQUIRES: it is held or shared.
+  // Unless the shard is held or shared, a write that has no reply yet may be missed.
   bool has_changed_after(uint64_t batch, size_t shard) const {
     return last_batches_[shard % kShardStripes].load() > batch || !is_live();
   }
@@ -51,6 +57,11 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   // -- the backfill
   bool is_backfilling() const {
     return has_missed_write_.load() || backfilled_shards_.load() < server_.shards.size();
+  }
+  // Whether it may lack documents that clients have seen in it before (X9).
+  bool is_rebuilding() const {
+    return is_rebuilt_.load() &&
+           (is_backfilling() || queue.published() < last_backfill_batch_.load());
   }
   // Its walk also runs when a vector field needs floats. No query waits for that.
   bool has_keys_to_read() const {
@@ -103,6 +114,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   const Start start;
   search::Index index{definition_};
   ChangeQueue queue;
+  ShardCounts shard_counts;
 
  private:
   // The last batch with a change, by shard modulo the size. The holder of a shard raises it.
@@ -113,6 +125,8 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   std::atomic<bool> is_walking_{false};  // the thread that sets it owns scan_
   std::optional<KeyScan> scan_;
   std::atomic<size_t> backfilled_shards_;
+  std::atomic<uint64_t> last_backfill_batch_{0};
+  std::atomic<bool> is_rebuilt_{start == Start::kRebuild};
   std::atomic<bool> has_missed_write_{false};  // so the backfill has to begin again
   std::atomic<bool> is_refining_{false};       // a walk for floats is under way
   std::atomic<int64_t> retry_at_ms_{0};        // monotonic

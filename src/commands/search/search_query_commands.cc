@@ -225,7 +225,10 @@ void list_tags(SearchTask& task, Args args, Reply& reply) {
   }
 }
 
+// search-timeout is meant for queries, and may be too short to count the keys of a rebuilt index.
 void describe_index(SearchTask& task, Args args, Reply& reply) {
+  constexpr uint64_t kDescribeMsMax = 600'000;
+  task.set_timeout(kDescribeMsMax);
   bool is_local = false;
   for (const Bytes arg : args.argv().subspan(2)) {
     if (search::is_wholeness_option(arg)) continue;

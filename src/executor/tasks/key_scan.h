@@ -46,6 +46,7 @@ class KeyScan {
   struct Plan {
     // -- Which keys are visited
     int first_db = 0, end_db = 1;
+    std::optional<size_t> only_shard = {};  // If it is set, the scan leaves out all other shards.
     SlicedWalk::Expired expired = SlicedWalk::Expired::kSkipped;
     std::optional<Type> type = {};
     // If it is set, only the keys at these positions in first_db are visited. The positions must be
@@ -78,7 +79,7 @@ class KeyScan {
   KeyScan(const ShardMap& shards, Plan plan) : shards_(shards), plan_(std::move(plan)) {}
 
   size_t shard() const { return shard_; }  // index of the first shard that is not fully scanned
-  bool is_done() const { return is_stopped_ || shard_ == shards_.size(); }
+  bool is_done() const { return is_stopped_ || shard_ == end_shard_; }
   // Scans for one time slice. If a cold value cannot be read, it returns the text of an error
   // reply, and the next slice tries that key again.
   // REQUIRES: !is_done(), and shard() is locked exclusively.
@@ -96,7 +97,8 @@ class KeyScan {
 
   const ShardMap& shards_;
   const Plan plan_;
-  size_t shard_ = 0;
+  const size_t end_shard_ = plan_.only_shard ? *plan_.only_shard + 1 : shards_.size();
+  size_t shard_ = plan_.only_shard.value_or(0);
   bool is_stopped_ = false;
   std::optional<SlicedWalk> walk_;  // empty until the first slice of shard_
   size_t next_position_ = 0;
