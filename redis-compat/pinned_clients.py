@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 import clients
+import langchain_js
 import suite
 from tests.harness import HOST, ROOT, manual, toolchains
 from tests.harness.cluster import Cluster
@@ -53,7 +54,8 @@ EXAMPLES = {
     "example-go": Example("go", [GO_PROGRAM], "Go", ["example.go"]),
     "example-rust": Example("rust", [RUST_PROGRAM], "Rust", ["example.rs"]),
 }
-UNITS: dict[str, Client | Example] = {**CLIENTS, **EXAMPLES}
+LANGCHAIN = "langchain-js@1"
+UNITS: dict[str, Client | Example] = {**CLIENTS, LANGCHAIN: Client("node", langchain_js.WORDS), **EXAMPLES}
 
 
 # Each of these starts fresh servers, and yields the environment variables that lead a program to them.
@@ -123,6 +125,8 @@ def outcome_of(name: str, binary: str) -> suite.Outcome:
     try:
         if name in CLIENTS:
             run_tests(outcome, CLIENTS[name], binary)
+        elif name == LANGCHAIN:
+            langchain_js.run_tests(outcome, toolchains.install("node", SOURCES), binary)
         else:
             run_example(outcome, EXAMPLES[name], binary)
     except (AssertionError, subprocess.CalledProcessError) as problem:
