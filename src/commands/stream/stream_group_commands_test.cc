@@ -269,6 +269,17 @@ constexpr Step kEntriesReadLimit[] = {
     {"xsetid x 2 entriesadded 1", "+OK"},
     {"xinfo groups x", R"([["name", "g", "consumers", :1, "pending", :0, )"
                        R"("last-delivered-id", "2-0", "entries-read", :1, "lag", :0]])"},
+    // A group before the first entry lags by all entries.
+    {"xadd y 1 a 1", "\"1-0\""},
+    {"xadd y 2 a 2", "\"2-0\""},
+    {"xadd y 3 a 3", "\"3-0\""},
+    {"xgroup create y g 0 entriesread 100", "+OK"},
+    {"xinfo groups y", R"([["name", "g", "consumers", :0, "pending", :0, )"
+                       R"("last-delivered-id", "0-0", "entries-read", :3, "lag", :3]])"},
+    {"xtrim y maxlen 2", ":1"},
+    {"xgroup setid y g 1 entriesread 2", "+OK"},
+    {"xinfo groups y", R"([["name", "g", "consumers", :0, "pending", :0, )"
+                       R"("last-delivered-id", "1-0", "entries-read", :2, "lag", :2]])"},
 };
 
 constexpr Step kLag[] = {
@@ -286,7 +297,7 @@ constexpr Step kLag[] = {
     {"xinfo groups x",
      "[[\"name\", \"g1\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", \"0-0\", "
      "\"entries-read\", nil, \"lag\", :5], [\"name\", \"g2\", \"consumers\", :0, \"pending\", :0, "
-     "\"last-delivered-id\", \"0-0\", \"entries-read\", :3, \"lag\", :2], [\"name\", \"g3\", "
+     "\"last-delivered-id\", \"0-0\", \"entries-read\", :3, \"lag\", :5], [\"name\", \"g3\", "
      "\"consumers\", :0, \"pending\", :0, \"last-delivered-id\", \"2-0\", \"entries-read\", nil, "
      "\"lag\", nil], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
      "\"1-0\", \"entries-read\", nil, \"lag\", :4], [\"name\", \"g5\", \"consumers\", :0, "

@@ -370,8 +370,11 @@ std::optional<int64_t> StreamValue::lag(const ConsumerGroup& group) const {
   const auto behind = [&](int64_t read) {
     return static_cast<int64_t>(entries_added_ - static_cast<uint64_t>(read));
   };
-  if (group.entries_read != ConsumerGroup::kUnknown && !has_deleted_from(group.last_id))
-    return behind(group.entries_read);
+  if (group.entries_read != ConsumerGroup::kUnknown && !has_deleted_from(group.last_id)) {
+    // A group before the first entry has all entries to read, whatever ENTRIESREAD has claimed.
+    const auto least = static_cast<int64_t>(group.last_id < first_id_ ? length_ : 0);
+    return std::max(behind(group.entries_read), least);
+  }
   const int64_t read = entries_up_to(group.last_id);
   if (read == ConsumerGroup::kUnknown) return std::nullopt;
   return behind(read);
