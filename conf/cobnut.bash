@@ -325,6 +325,57 @@ _cobnut_flags="
   --rdma-rx-size
   --set-proc-title
   --socket-mark-id
+  --search-cursor-max-idle
+  --search-cursor-read-size
+  --search-index-cursor-limit
+  --search-max-aggregate-results
+  --search-max-prefix-expansions
+  --search-max-expansions
+  --search-max-search-results
+  --search-on-oom
+  --search-on-timeout
+  --search-default-scorer
+  --search-friso-ini
+  --search-min-phonetic-term-len
+  --search-min-stem-len
+  --search-multi-text-slop
+  --search-ext-load
+  --search-concurrent-write-mode
+  --search-io-threads
+  --search-min-operation-workers
+  --search-workers
+  --search-workers-priority-bias-threshold
+  --search-bg-index-sleep-gap
+  --search-conn-per-shard
+  --search-cursor-reply-threshold
+  --search-fork-gc-clean-numeric-empty-nodes
+  --search-fork-gc-clean-threshold
+  --search-fork-gc-retry-interval
+  --search-fork-gc-run-interval
+  --search-fork-gc-sleep-before-exit
+  --search-gc-scan-size
+  --search-max-doctablesize
+  --search-no-gc
+  --search-no-mem-pools
+  --search-partial-indexed-docs
+  --search-raw-docid-encoding
+  --search-tiered-hnsw-buffer-limit
+  --search-topology-validation-timeout
+  --search-union-iterator-heap
+  --search-vss-max-resize
+  --ts-chunk-size-bytes
+  --ts-compaction-policy
+  --ts-duplicate-policy
+  --ts-encoding
+  --ts-ignore-max-time-diff
+  --ts-ignore-max-val-diff
+  --ts-num-threads
+  --ts-retention-policy
+  --cf-bucket-size
+  --cf-expansion-factor
+  --cf-initial-size
+  --cf-max-expansions
+  --cf-max-iterations
   --map
 "
 
@@ -568,6 +619,52 @@ _cobnut() {
     --rdma-rx-size) words="1048576" ;;
     --set-proc-title) words="yes no" ;;
     --socket-mark-id) words="0" ;;
+    --search-cursor-max-idle) words="300000" ;;
+    --search-cursor-read-size) words="1000" ;;
+    --search-index-cursor-limit) words="128" ;;
+    --search-max-aggregate-results) words="1000000" ;;
+    --search-max-prefix-expansions) words="100000" ;;
+    --search-max-expansions) words="100000" ;;
+    --search-max-search-results) words="1000000" ;;
+    --search-on-oom) words="return fail ignore" ;;
+    --search-on-timeout) words="return fail" ;;
+    --search-min-phonetic-term-len) words="3" ;;
+    --search-min-stem-len) words="4" ;;
+    --search-multi-text-slop) words="100" ;;
+    --search-concurrent-write-mode) words="yes no" ;;
+    --search-io-threads) words="1" ;;
+    --search-min-operation-workers) words="4" ;;
+    --search-workers) words="0" ;;
+    --search-workers-priority-bias-threshold) words="1" ;;
+    --search-bg-index-sleep-gap) words="100" ;;
+    --search-conn-per-shard) words="0" ;;
+    --search-cursor-reply-threshold) words="1" ;;
+    --search-fork-gc-clean-numeric-empty-nodes) words="yes no" ;;
+    --search-fork-gc-clean-threshold) words="100" ;;
+    --search-fork-gc-retry-interval) words="5" ;;
+    --search-fork-gc-run-interval) words="30" ;;
+    --search-fork-gc-sleep-before-exit) words="0" ;;
+    --search-gc-scan-size) words="100" ;;
+    --search-max-doctablesize) words="1000000" ;;
+    --search-no-gc) words="yes no" ;;
+    --search-no-mem-pools) words="yes no" ;;
+    --search-partial-indexed-docs) words="yes no" ;;
+    --search-raw-docid-encoding) words="yes no" ;;
+    --search-tiered-hnsw-buffer-limit) words="1024" ;;
+    --search-topology-validation-timeout) words="30000" ;;
+    --search-union-iterator-heap) words="20" ;;
+    --search-vss-max-resize) words="0" ;;
+    --ts-chunk-size-bytes) words="4096" ;;
+    --ts-duplicate-policy) words="block first last min max sum" ;;
+    --ts-encoding) words="compressed uncompressed" ;;
+    --ts-ignore-max-time-diff) words="0" ;;
+    --ts-num-threads) words="3" ;;
+    --ts-retention-policy) words="0" ;;
+    --cf-bucket-size) words="2" ;;
+    --cf-expansion-factor) words="1" ;;
+    --cf-initial-size) words="1024" ;;
+    --cf-max-expansions) words="32" ;;
+    --cf-max-iterations) words="20" ;;
   esac
   local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type tier sql-time-zone insert mirror"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done

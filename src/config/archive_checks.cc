@@ -116,7 +116,7 @@ bool archive_lacks_aof(const Options& options) {
 
 void check_archive_options(ConfigLoader& loader) {
   const Options& options = loader.options;
-  if (archive_lacks_aof(options))
+  if (archive_lacks_aof(options) && !loader.doubts.has_option({"appendonly", "failover-vote-only"}))
     loader.refuse("archive-url", "the archive is made from the AOF: turn appendonly on");
   const std::filesystem::path dir = loader.path(options.dir.empty() ? "." : options.dir);
   if (options.archive_url.starts_with('/') &&

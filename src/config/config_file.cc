@@ -62,7 +62,7 @@ Result<std::string> read_small_file(const std::string& path) {
 void read_config_text(Bytes text, const std::string& path, ConfigLoader& loader) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   if (const std::string wrong = wrong_encoding(text); !wrong.empty())
-    return loader.problems.push_back(path + ": " + wrong);
+    return loader.fail_file(path + ": " + wrong);
   if (text.empty()) loader.notes.push_back(path + ": is empty: every option has its default");
   const bool toml = is_toml(path, text);
   if (!loader.syntax) loader.syntax = toml ? Setting::Syntax::kToml : Setting::Syntax::kRedisConf;
@@ -77,7 +77,7 @@ void read_config_file(const std::string& path, ConfigLoader& loader, const std::
   if (text.ok())
     read_config_text(*text, path, loader);
   else
-    loader.problems.push_back(where + text.error());
+    loader.fail_file(where + text.error());
 }
 
 void read_config_stdin(ConfigLoader& loader) {
@@ -85,7 +85,7 @@ void read_config_stdin(ConfigLoader& loader) {
   if (text.ok())
     read_config_text(*text, "stdin", loader);
   else
-    loader.problems.push_back(text.error());
+    loader.fail_file(text.error());
 }
 
 }  // namespace cobnut

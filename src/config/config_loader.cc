@@ -68,11 +68,14 @@ void check_bus(ConfigLoader& loader) {
   if (options.cluster_enabled && !options.replicaof.empty())
     loader.refuse("replicaof", "a node of a cluster gets its master by CLUSTER REPLICATE");
   const Bytes port = options.tls_cluster ? "tls-port" : "port";
-  if (options.port_for_nodes() == 0) {
+  const bool knows_ports =
+      !loader.doubts.has_option({"port", "tls-port", "tls-cluster", "cluster-port"});
+  if (knows_ports && options.port_for_nodes() == 0) {
     loader.refuse(port, options.tls_port == 0 ? node + " needs a TCP port"
                                               : node + " needs a plain port, or tls-cluster yes");
   }
-  if (options.cluster_port == 0 && options.port_for_nodes() + kBusPortOffset > UINT16_MAX)
+  if (knows_ports && options.cluster_port == 0 &&
+      options.port_for_nodes() + kBusPortOffset > UINT16_MAX)
     loader.refuse(port, "the cluster bus needs this port + 10000: lower it, or set cluster-port");
   if (options.cluster_config_file.empty())
     loader.refuse("cluster-config-file", node + " needs this file");
@@ -95,6 +98,7 @@ void ConfigLoader::set(const Option& option, Bytes text, Setting written) {
   if (adds && !sources.empty()) all = join(std::vector{option_text(options, option), all}, " ");
   if (const auto wrong = set_option_text(options, option, all)) {
     problems.push_back(written.message(wrong->friendly));
+    doubts.add_option(option.name);
     return;
   }
   const std::string trap = trap_in(text);
@@ -126,6 +130,7 @@ bool ConfigLoader::set_in_map(Bytes name, Bytes field, Bytes text, const Setting
   MapDefinition& map = *std::ranges::find(options.maps, name, &MapDefinition::name);
   if (const Status set = set_map_field(map, field, text); !set.ok()) {
     problems.push_back(written.message(set.error()));
+    doubts.add_map(name);
     return false;
   }
   if (const std::string trap = trap_in(text); !trap.empty()) notes.push_back(written.message(trap));
@@ -141,7 +146,13 @@ void ConfigLoader::rename(Bytes from, Bytes to, const Setting& written) {
   if (!renamed.ok()) problems.push_back(written.message(renamed.error()));
 }
 
+void ConfigLoader::fail_file(std::string problem) {
+  problems.push_back(std::move(problem));
+  doubts.add_all();
+}
+
 void ConfigLoader::refuse(Bytes name, Bytes why) {
+  if (doubts.has_option({name})) return;
   const Option* option = find_option(name);
   const std::vector<Source>& sources = sources_[option];
   const Setting unknown{Setting::Syntax::kFlag, "", std::string(name)};
@@ -154,6 +165,7 @@ bool ConfigLoader::names(const Option& option) const {
 
 void ConfigLoader::add_redis_save() {
   if (syntax != Setting::Syntax::kRedisConf || names(*find_option("save"))) return;
+  if (doubts.has_option({"save"})) return;
   options.save = kRedisSave;
   notes.push_back(std::string("there is no save line, so Redis's save points apply: ") +
                   kRedisSave + "; write save \"\" to have none");
@@ -181,34 +193,50 @@ void ConfigLoader::finish() {
                     std::move(refusals[i].second));
   }
   if (options.has_failover_group()) add_group_defaults();
-  if (options.has_bus()) check_bus(*this);
-  for (const FailoverProblem& problem : failover_problems(options))
-    refuse(problem.option, problem.why);
-  if (const Bytes name = backups_without_cluster(options); !name.empty())
-    refuse(name, kBackupsNeedCluster);
-  if (!options.aclfile.empty() && !users.empty()) {
-    refuse("aclfile", "the configuration defines users too (" + users[0].written.where() +
-                          "): keep them all in one place");
-  }
-  if (const Bytes problem = tls_problem(options); !problem.empty())
-    refuse(option_that_needs_tls(options), problem);
-  if (!options.cluster_seeds.empty() && !options.cluster_enabled)
-    refuse("cluster-seeds", kSeedsNeedCluster);
-  if (const auto problem = tier_problem(options)) refuse(problem->option, problem->why);
-  check_archive_options(*this);
+  check_combinations();
   refuse_unfit_maps();
   note_without_effect();
-  for (std::string& warning : map_warnings(options)) notes.push_back(std::move(warning));
+  if (doubts.empty()) {
+    for (std::string& warning : map_warnings(options)) notes.push_back(std::move(warning));
+  }
   const std::string warning = maxmemory_warning(options);
   const std::vector<Source>& limits = sources_[find_option("maxmemory")];
   if (!warning.empty() && !limits.empty()) notes.push_back(limits.back().written.message(warning));
 }
 
+// Each check runs only if the options that it relies on are known.
+void ConfigLoader::check_combinations() {
+  if (options.has_bus()) check_bus(*this);
+  if (!doubts.has_option({"failover-peers", "port", "tls-port", "tls-cluster", "cluster-port"})) {
+    for (const FailoverProblem& problem : failover_problems(options))
+      refuse(problem.option, problem.why);
+  }
+  if (const Bytes name = backups_without_cluster(options);
+      !name.empty() && !doubts.has_option({"cluster-enabled", "failover-peers"}))
+    refuse(name, kBackupsNeedCluster);
+  if (!options.aclfile.empty() && !users.empty()) {
+    refuse("aclfile", "the configuration defines users too (" + users[0].written.where() +
+                          "): keep them all in one place");
+  }
+  if (const Bytes problem = tls_problem(options);
+      !problem.empty() && !doubts.has_option({"tls-*-file", "tls-ca-cert-dir", "tls-auth-clients"}))
+    refuse(option_that_needs_tls(options), problem);
+  if (!options.cluster_seeds.empty() && !options.cluster_enabled &&
+      !doubts.has_option({"cluster-enabled"}))
+    refuse("cluster-seeds", kSeedsNeedCluster);
+  if (const auto problem = tier_problem(options); problem && !doubts.has_option({"tier-*"}))
+    refuse(problem->option, problem->why);
+  check_archive_options(*this);
+}
+
 // A map may have several lines. The problem names the one since which the map has had this error.
 void ConfigLoader::refuse_unfit_maps() {
+  if (doubts.has_option(
+          {"databases", "maxmemory", "tier-dir", "appendfsync", "backup-count", "failover-peers"}))
+    return;
   for (const MapDefinition& map : options.maps) {
     const Status fits = check_map(map, options);
-    if (fits.ok()) continue;
+    if (fits.ok() || doubts.has_map(map.name)) continue;
     std::string place;
     for (auto step = map_steps_.rbegin(); step != map_steps_.rend(); ++step) {
       if (step->result.name != map.name) continue;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "config/doubts.h"
 #include "config/option_table.h"
 #include "config/options.h"
 
@@ -43,6 +44,7 @@ struct ConfigLoader {
   Options options;
   std::vector<UserSetting> users;
   std::vector<std::string> problems;  // "c.conf:3: port abc: must be ...", in the order found
+  Doubts doubts;                      // what those problems have left unknown
   // Warnings about settings that may not do what their writer thinks.
   std::vector<std::string> notes;
   std::string directory;  // base of relative file names; empty means the working directory
@@ -58,7 +60,10 @@ struct ConfigLoader {
   bool set_in_map(Bytes name, Bytes field, Bytes text, const Setting& written);
   // `rename-command`, in whichever syntax.
   void rename(Bytes from, Bytes to, const Setting& written);
-  // A value that only turns out to be wrong later: the problem names the line that it comes from.
+  // Reports a file that cannot be read at all.
+  void fail_file(std::string problem);
+  // Reports a value that only turns out to be wrong later, with the line that it comes from. It
+  // does nothing if the option is in doubt.
   void refuse(Bytes name, Bytes why);
   // Whether a file or a flag has set the option.
   bool names(const Option& option) const;
@@ -83,6 +88,7 @@ struct ConfigLoader {
     MapDefinition result;
     Setting written;
   };
+  void check_combinations();
   void note_without_effect();
   void refuse_unfit_maps();
 

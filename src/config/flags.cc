@@ -199,11 +199,12 @@ void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoade
       loader.problems.push_back("--" + name + ": needs a value");
     return value;
   };
+  const bool restores = std::ranges::count(flags, "restore", &Flag::name) > 0;
   const std::string listed = take("list-archive"), restored = take("restore");
   line.until = take("until");
   line.history = take("history");
   line.shard = take("shard");
-  if (restored.empty() && !(line.until + line.history + line.shard).empty())
+  if (!restores && !(line.until + line.history + line.shard).empty())
     loader.problems.emplace_back("--until, --history and --shard need --restore");
   if (listed.empty() && restored.empty()) return;
   if (line.action != Action::kRun || (!listed.empty() && !restored.empty()))
@@ -218,7 +219,8 @@ void check_whole(ConfigLoader& loader, Action action) {
   loader.finish();
   if (reads_archive(action)) return;
   const Options& options = loader.options;
-  if (options.port == 0 && options.tls_port == 0 && options.unixsocket.empty()) {
+  if (options.port == 0 && options.tls_port == 0 && options.unixsocket.empty() &&
+      !loader.doubts.has_option({"tls-port", "unixsocket"})) {
     loader.refuse("port", "there is no unixsocket either: nobody could connect");
   }
   check_log_name(loader);

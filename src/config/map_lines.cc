@@ -83,15 +83,19 @@ void read_map_args(std::vector<std::string> words, Setting written, ConfigLoader
   const std::string& name = words[0];
   written = map_setting(written.syntax, written.place, name);
   if (!loader.define_map(name, written)) return;
+  const auto fail_in_map = [&](Bytes why) {
+    fail(why);
+    loader.doubts.add_map(name);
+  };
   for (size_t i = 1; i < words.size(); i += 2) {
-    if (words[i].starts_with('#')) return fail("a comment needs a line of its own");
+    if (words[i].starts_with('#')) return fail_in_map("a comment needs a line of its own");
     const MapField* const field = find_map_field(words[i]);
     if (field == nullptr && i > 1 && find_map_field(words[i - 2])->secret)  // it may be a password
-      return fail("no field follows the value of " + words[i - 2] +
-                  ": put a text with blanks in quotes");
+      return fail_in_map("no field follows the value of " + words[i - 2] +
+                         ": put a text with blanks in quotes");
     const bool has_value = i + 1 < words.size();
     if (field != nullptr && !has_value)
-      return fail(words[i] + " needs a value: " + std::string(field->allowed));
+      return fail_in_map(words[i] + " needs a value: " + std::string(field->allowed));
     // After a mistake, it is unknown which of the next words are fields.
     if (!loader.set_in_map(name, words[i], has_value ? words[i + 1] : Bytes(), written)) return;
   }

@@ -88,10 +88,9 @@ void set_from_args(const Option& option, const std::vector<std::string>& values,
   const std::string text = join(values, " ");
   if (!text.empty()) written.text += must_hide_value(option, text) ? " (hidden)" : " " + text;
   const std::string wrong = wrong_values(option, values);
-  if (wrong.empty())
-    loader.set(option, text, std::move(written));
-  else
-    loader.problems.push_back(written.message(wrong));
+  if (wrong.empty()) return loader.set(option, text, std::move(written));
+  loader.problems.push_back(written.message(wrong));
+  loader.doubts.add_option(option.name);
 }
 
 // A flag overrides a file, as for options. CONFIG REWRITE may have written its user there.
@@ -111,6 +110,7 @@ void read_line(Bytes line, const std::string& place, ConfigLoader& loader) {
   const auto split = split_quoted(line);
   if (!split) {
     const std::string name(line.substr(0, line.find_first_of(" \t\"'")));
+    loader.doubts.add_option(name);
     return loader.problems.push_back(Setting{kSyntax, place, name}.message(
         "the quotes do not balance: put the value in \"...\", and write \\\" for a quote in it"));
   }
@@ -122,12 +122,15 @@ void read_line(Bytes line, const std::string& place, ConfigLoader& loader) {
                  loader);
 }
 
-bool is_built_in(Bytes module_path) {
+// Returns why a module that Redis 8 or Valkey ships is not loaded. It is empty for other modules.
+Bytes why_not_loaded(Bytes module_path) {
   const std::string file = to_lower(module_path.substr(module_path.rfind('/') + 1));
   const auto is_named = [&](Bytes part) { return file.find(part) != std::string::npos; };
-  return std::ranges::any_of(kBuiltInModules, [&](const BuiltInModule& module) {
-    return std::ranges::any_of(module.files, is_named);
-  });
+  for (const BuiltInModule& module : kBuiltInModules) {
+    if (std::ranges::any_of(module.files, is_named))
+      return "JSON, Bloom filters and search are built in";
+  }
+  return is_named("redistimeseries") ? "there are no time series, so TS commands fail" : "";
 }
 
 // "100mb" where that is exact, as Redis writes sizes.
@@ -164,14 +167,18 @@ void read_arguments(const std::string& name, const std::vector<std::string>& val
   }
   if (equal_ignore_case(name, kMapDirective))
     return read_map_args(values, std::move(written), loader);
-  if (equal_ignore_case(name, "loadmodule") && !values.empty() && is_built_in(values[0])) {
-    written.text += " " + values[0];
-    return loader.notes.push_back(written.message(
-        "has no effect, nor have its arguments: JSON, Bloom filters and search are built in"));
+  if (equal_ignore_case(name, "loadmodule") && !values.empty()) {
+    if (const std::string why(why_not_loaded(values[0])); !why.empty()) {
+      written.text += " " + values[0];
+      return loader.notes.push_back(
+          written.message("has no effect, nor have its arguments: " + why));
+    }
   }
   const Directive* directive = find_directive(name);
   if (directive == nullptr) {
     loader.problems.push_back(place + (place.empty() ? "" : ": ") + unknown_option(name, syntax));
+    const std::string known = known_before_sign(name);
+    loader.doubts.add_option(known.empty() ? name : known);
   } else if (directive->refused) {
     fail(refusal(*directive, syntax));
   } else {

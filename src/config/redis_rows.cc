@@ -1,7 +1,8 @@
 // The options of Redis and Valkey that have no effect here, or whose use is refused: those of Redis
-// 7.0 to 8.8, and of Valkey 8 to 9.1. A feature that comes takes its rows to option_rows.cc. Names,
-// ranges, defaults and what CONFIG SET may change are those of the first release that has the
-// option.
+// 7.0 to 8.8 with its modules, and of Valkey 8 to 9.1. A feature that comes takes its rows to
+// option_rows.cc. Names, ranges, defaults and what CONFIG SET may change are those of the first
+// release that has the option. For modules, CONFIG SET takes every option, and the default of a
+// fixed setting of search is the value in force here.
 #include <array>
 #include <climits>
 
@@ -49,11 +50,19 @@ constexpr Bytes kOwnSlowlog = "the slow log always cuts a command at the same le
 constexpr Bytes kOneLua = "scripts always have the same Lua functions";
 constexpr Bytes kNoMultipath = "there is no Multipath TCP";
 constexpr Bytes kOwnTests = "it serves the tests of Redis itself";
+constexpr Bytes kNoTimeSeries = "there are no time series";
+constexpr Bytes kNoCuckoo = "there are no Cuckoo filters";
+constexpr Bytes kFixedSearchLimits = "the limits of search are fixed";
+constexpr Bytes kWholeResults = "a query returns its whole result, or an error";
+constexpr Bytes kFixedTextRules = "the rules for words and scores are fixed";
+constexpr Bytes kOwnSearchThreads = "the options threads and search-threads decide";
+constexpr Bytes kOwnIndexes = "search indexes have structures and a pace of their own";
 
 // Why a value is refused: who asks for it relies on it.
 constexpr Bytes kOneDatabase = "a cluster has only database 0";
 constexpr Bytes kOwnSeed = "the order of SCAN cannot be chosen";
 constexpr Bytes kNoRdma = "there is no RDMA";
+constexpr Bytes kNoExtensions = "search cannot load extensions";
 
 constexpr std::array<Bytes, 3> kSanitize = {"no", "yes", "clients"};
 constexpr std::array<Bytes, 4> kDisklessLoad = {"disabled", "on-empty-db", "swapdb",
@@ -61,6 +70,10 @@ constexpr std::array<Bytes, 4> kDisklessLoad = {"disabled", "on-empty-db", "swap
 constexpr std::array<Bytes, 2> kVersionCheck = {"strict", "relaxed"};
 constexpr std::array<Bytes, 2> kSaveBehaviors = {"sync", "best-effort"};
 constexpr std::array<Bytes, 4> kOomScore = {"no", "yes", "relative", "absolute"};
+constexpr std::array<Bytes, 2> kSearchOnTimeout = {"return", "fail"};
+constexpr std::array<Bytes, 3> kSearchOnOom = {"return", "fail", "ignore"};
+constexpr std::array<Bytes, 2> kSeriesEncodings = {"compressed", "uncompressed"};
+constexpr std::array<Bytes, 6> kSeriesDuplicates = {"block", "first", "last", "min", "max", "sum"};
 
 // What a row has beside its name, its default and the reason.
 struct RowExtras {
@@ -224,6 +237,64 @@ const Option kRedisTable[] = {
     number("socket-mark-id", "0", 0, UINT_MAX, kNoSocketMark, {.start_only = true}),
     yes_no("use-exit-on-panic", "no", kOneCrashReport, {.hidden = true}),
     number("watchdog-period", "0", 0, INT_MAX, kNoWatchdog, {.hidden = true}),
+    // -- redis: search. A maximum of -1 means that there is none
+    number("search-cursor-max-idle", "300000", 0, INT64_MAX, kFixedSearchLimits),
+    number("search-cursor-read-size", "1000", 0, INT64_MAX, kFixedSearchLimits),
+    number("search-index-cursor-limit", "128", 0, INT64_MAX, kFixedSearchLimits),
+    number("search-max-aggregate-results", "1000000", -1, INT64_MAX, kFixedSearchLimits),
+    number("search-max-prefix-expansions", "100000", -1, INT64_MAX, kFixedSearchLimits,
+           {.alias = "search-max-expansions"}),
+    number("search-max-search-results", "1000000", -1, INT64_MAX, kFixedSearchLimits),
+    name_of(kSearchOnOom, "search-on-oom", "fail", kWholeResults),
+    name_of(kSearchOnTimeout, "search-on-timeout", "fail", kWholeResults),
+    text("search-default-scorer", "BM25STD", kFixedTextRules),
+    text("search-friso-ini", "", kFixedTextRules),
+    number("search-min-phonetic-term-len", "3", 1, INT64_MAX, kFixedTextRules),
+    number("search-min-stem-len", "4", 2, UINT_MAX, kFixedTextRules),
+    number("search-multi-text-slop", "100", 0, UINT_MAX, kFixedTextRules),
+    refused(text("search-ext-load", "", kNoExtensions)),
+    yes_no("search-concurrent-write-mode", "no", kOwnSearchThreads),
+    number("search-io-threads", "1", 1, INT64_MAX, kOwnSearchThreads),
+    number("search-min-operation-workers", "4", 0, 8192, kOwnSearchThreads),
+    number("search-workers", "0", 0, 8192, kOwnSearchThreads),
+    number("search-workers-priority-bias-threshold", "1", 0, INT64_MAX, kOwnSearchThreads),
+    yes_no("search-_free-resource-on-thread", "yes", kOwnIndexes, {.hidden = true}),
+    yes_no("search-_numeric-compress", "no", kOwnIndexes, {.hidden = true}),
+    number("search-_numeric-ranges-parents", "0", 0, 2, kOwnIndexes, {.hidden = true}),
+    yes_no("search-_print-profile-clock", "yes", kOwnTests, {.hidden = true}),
+    yes_no("search-_prioritize-intersect-union-children", "no", kOwnIndexes, {.hidden = true}),
+    number("search-bg-index-sleep-gap", "100", 1, UINT_MAX, kOwnIndexes),
+    number("search-conn-per-shard", "0", 0, INT64_MAX, kOwnIndexes),
+    number("search-cursor-reply-threshold", "1", 1, INT64_MAX, kOwnIndexes),
+    yes_no("search-fork-gc-clean-numeric-empty-nodes", "yes", kOwnIndexes),
+    number("search-fork-gc-clean-threshold", "100", 0, INT64_MAX, kOwnIndexes),
+    number("search-fork-gc-retry-interval", "5", 1, INT64_MAX, kOwnIndexes),
+    number("search-fork-gc-run-interval", "30", 1, INT64_MAX, kOwnIndexes),
+    number("search-fork-gc-sleep-before-exit", "0", 0, INT64_MAX, kOwnIndexes),
+    number("search-gc-scan-size", "100", -1, INT64_MAX, kOwnIndexes),
+    number("search-max-doctablesize", "1000000", 1, INT64_MAX, kOwnIndexes),
+    yes_no("search-no-gc", "no", kOwnIndexes),
+    yes_no("search-no-mem-pools", "no", kOwnIndexes),
+    yes_no("search-partial-indexed-docs", "no", kOwnIndexes),
+    yes_no("search-raw-docid-encoding", "no", kOwnIndexes),
+    number("search-tiered-hnsw-buffer-limit", "1024", 0, INT64_MAX, kOwnIndexes),
+    number("search-topology-validation-timeout", "30000", 0, INT64_MAX, kOwnIndexes),
+    number("search-union-iterator-heap", "20", 1, INT64_MAX, kOwnIndexes),
+    number("search-vss-max-resize", "0", 0, UINT_MAX, kOwnIndexes),
+    // -- redis: time series and Cuckoo filters
+    number("ts-chunk-size-bytes", "4096", 48, 1 << 20, kNoTimeSeries),
+    text("ts-compaction-policy", "", kNoTimeSeries),
+    name_of(kSeriesDuplicates, "ts-duplicate-policy", "block", kNoTimeSeries),
+    name_of(kSeriesEncodings, "ts-encoding", "compressed", kNoTimeSeries),
+    number("ts-ignore-max-time-diff", "0", 0, INT64_MAX, kNoTimeSeries),
+    text("ts-ignore-max-val-diff", "0", kNoTimeSeries),  // a number that may have a fraction
+    number("ts-num-threads", "3", 1, 16, kNoTimeSeries),
+    number("ts-retention-policy", "0", 0, INT64_MAX, kNoTimeSeries),
+    number("cf-bucket-size", "2", 1, 255, kNoCuckoo),
+    number("cf-expansion-factor", "1", 0, 32768, kNoCuckoo),
+    number("cf-initial-size", "1024", 2, 1 << 30, kNoCuckoo),
+    number("cf-max-expansions", "32", 1, 65536, kNoCuckoo),
+    number("cf-max-iterations", "20", 1, 65535, kNoCuckoo),
 };
 
 }  // namespace

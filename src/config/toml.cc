@@ -68,6 +68,9 @@ std::optional<std::string> list_text(const toml::array& array) {
   return join(words, " ");
 }
 
+// An option of several words is a string or an array of strings.
+bool takes_toml_array(const Option& option) { return option.is_list() || option.is_multi_arg; }
+
 // The value as redis.conf writes it; nullopt: not of the option's type.
 std::optional<std::string> redis_text(const Option& option, const toml::node& node) {
   if (const auto* yes = node.as_boolean()) {
@@ -88,7 +91,7 @@ std::optional<std::string> redis_text(const Option& option, const toml::node& no
     return quoted ? std::optional(text->get()) : std::nullopt;
   }
   if (const auto* array = node.as_array()) {
-    return option.is_list() ? list_text(*array) : std::nullopt;
+    return takes_toml_array(option) ? list_text(*array) : std::nullopt;
   }
   return std::nullopt;
 }
@@ -106,6 +109,7 @@ std::string toml_allowed(const Option& option) {
   if (option.is_bool()) return "true or false";
   if (option.is_list()) return "an array of strings";
   if (option.is_number()) return option_allowed(option);
+  if (option.is_multi_arg) return "a string or an array of strings: " + option_allowed(option);
   return "a string: " + option_allowed(option);
 }
 
@@ -157,8 +161,10 @@ struct Reader {
   void read_value(const TomlEntry& entry) {
     const std::string name = entry.table + "." + entry.key;
     const Option* option = find_option(entry.key);
-    if (option == nullptr || !sets(entry, *option))
+    if (option == nullptr || !sets(entry, *option)) {
+      loader.doubts.add_option(entry.key);
       return add(entry.at.line, "unknown option " + name + did_you_mean(name, NameForm::kFull));
+    }
     if (const auto [first, is_first] = entries_read.emplace(option, entry); !is_first) {
       if (entry.table == first->second.table)
         return add(entry.at.line,
@@ -175,7 +181,8 @@ struct Reader {
         name + " = " +
             (must_hide_value(*option, text.value_or(shown(node))) ? "(hidden)" : shown(node))};
     if (text) return loader.set(*option, *text, std::move(written));
-    const bool bad_item = option->is_list() && node.is_array();
+    loader.doubts.add_option(option->name);
+    const bool bad_item = takes_toml_array(*option) && node.is_array();
     loader.problems.push_back(written.message("must be " + toml_allowed(*option) +
                                               (bad_item ? "" : ", not " + toml_type_name(node))));
   }
@@ -217,7 +224,10 @@ struct Reader {
   // The table of `entry` is the name of the map.
   void read_map_field(const TomlEntry& entry, std::set<const MapField*>& seen) const {
     const Setting written = map_setting(Setting::Syntax::kToml, place(entry.at.line), entry.table);
-    const auto fail = [&](Bytes why) { loader.problems.push_back(written.message(why)); };
+    const auto fail = [&](Bytes why) {
+      loader.problems.push_back(written.message(why));
+      loader.doubts.add_map(entry.table);
+    };
     const MapField* const field = find_map_field(entry.key);
     if (field != nullptr && !seen.insert(field).second)
       return fail(entry.key + " sets " + std::string(field->name) + " again: keep one of them");
@@ -232,6 +242,10 @@ struct Reader {
 
   void read_root_value(const TomlEntry& entry) const {
     const std::string& name = entry.key;
+    if (entry.node->is_table() || entry.node->is_array_of_tables())
+      loader.doubts.add_all();
+    else
+      loader.doubts.add_option(name);
     if (name == kMapDirective)
       add(entry.at.line, name + ": " + std::string(kMapIsTable));
     else if (entry.node->is_array_of_tables() && is_table(name))
@@ -330,6 +344,7 @@ bool parse_corrected(std::string text, Reader& reader, std::optional<toml::parse
     reader.no_toml.emplace_back(fault->line, advice->problem);
     // A correction that does not help is not tried again.
     const bool same = Bytes(text).substr(begin, size) == advice->instead;
+    if (same || advice->instead.empty()) reader.loader.doubts.add_all();  // The line is dropped.
     text.replace(begin, size, same ? "" : advice->instead);
   }
 }
@@ -340,6 +355,7 @@ void read_toml(Bytes text, const std::string& path, ConfigLoader& loader) {
   Reader reader{path, loader, {}};
   std::optional<toml::parse_result> parsed;
   const bool is_read = parse_corrected(without_lookalikes(text, reader), reader, parsed);
+  if (!is_read) loader.doubts.add_all();
   std::ranges::stable_sort(reader.no_toml);
   for (const TomlEntry& entry : is_read ? entries_of(parsed->table()) : std::vector<TomlEntry>()) {
     reader.tell_before(entry.at.line);

@@ -141,6 +141,6 @@ def test_loadmodule(fixture: ModuleFixture) -> None:
     assert fields_of(node.ask("HELLO"))["modules"] == listed
     script(fixture.connect(node), "INFO modules -> *name=ReJSON,ver=80800*name=bf,ver=80800* \n CONFIG REWRITE -> OK")
     node.restart(node.terminate).ok("JSON.SET k $ 1")
-    file.write_text("loadmodule rejson/redistimeseries.so\n", encoding="ascii")
+    file.write_text("loadmodule rejson/redisgears.so\n", encoding="ascii")
     refused = fixture.spare().tool("--check-config", file)
     assert refused.returncode == 1 and "loadmodule" in refused.stdout, refused

@@ -2,9 +2,10 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import advice, cpus, crashes, info_sections, log_formats, other_systems, platforms, starts
+from . import advice, configurations, cpus, crashes, info_sections, log_formats, other_systems, platforms, starts
 
-SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts, info_sections, advice, other_systems))
+SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts, info_sections, advice, other_systems,
+                                configurations))
 
 
 def main() -> int:
