@@ -55,6 +55,8 @@ constexpr Section kSections[] = {
 };
 
 InfoSections sections_named(std::string_view name) {
+  // As in Redis, this name includes the sections of the modules, and module_list does not.
+  if (equal_ignore_case(name, "modules")) return info_section::kModules | info_section::kSearch;
   for (const Section& section : kSections) {
     if (equal_ignore_case(name, section.name)) return section.bit;
   }

@@ -125,6 +125,16 @@ def test_settings(fixture: SearchFixture) -> None:
 
 
 @unsanitized
+def test_signs_of_search(fixture: SearchFixture) -> None:
+    """INFO modules counts the indexes, and ACL CAT spells the commands as Redis 8 does"""
+    client = with_nuts(fixture)
+    client.expect("INFO modules", "*name=search,*search_number_of_indexes:1*")
+    assert "search_number_of_indexes" not in client.text("INFO module_list")
+    assert b"FT.SEARCH" in client.call("ACL", "CAT", "search")
+    assert {b"FT.SEARCH", b"json.get", b"get"} <= set(client.call("ACL", "CAT", "read"))
+
+
+@unsanitized
 def test_settings_in_a_cluster(fixture: SearchFixture) -> None:
     """the node that is asked decides the dialect and MINPREFIX for all; FT.INFO LOCAL counts only its keys"""
     one, other = (node.client() for node in with_index(fixture, 2))

@@ -49,7 +49,7 @@ class Examples(unittest.TestCase):
         for options in dict.fromkeys(example.data.options for example in EXAMPLES):
             with self.ours.server(options=options) as server:
                 subject = Subject(server, options)
-                writes = {name.decode() for name in server.ask("ACL", "CAT", "write")}
+                writes = {name.decode().lower() for name in server.ask("ACL", "CAT", "write")}
                 for example in (each for each in EXAMPLES if each.data.options == options):
                     few_keys = example.data._replace(keys=min(2, example.data.keys))
                     with Session(subject, example._replace(data=few_keys)) as session:

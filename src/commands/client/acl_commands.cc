@@ -45,7 +45,11 @@ void cmd_acl_cat(Context& cx, Args args) {
   if (category == known.end())
     return cx.reply.error_format(err::kUnknownCategory, std::min(shown_size(args[2]), kShownMax),
                                  args[2].data());
-  reply_bulks(cx, names_in_category(AclCategory(*category)));
+  const std::vector<Bytes> names = names_in_category(AclCategory(*category));
+  cx.reply.array(names.size());
+  // Redis 8 lists only the commands of search in capitals.
+  for (const Bytes name : names)
+    cx.reply.bulk(name.starts_with("ft.") ? to_upper(name) : std::string(name));
 }
 
 void cmd_acl_genpass(Context& cx, Args args) {

@@ -16,7 +16,7 @@ namespace {
 constexpr Step kServerSteps[] = {
     {"TIME x", "-ERR wrong number of arguments for 'time' command"},
     {"INFO nosuch", "\"\""},
-    {"INFO Modules",
+    {"INFO Module_list",
      R"("# Modules\x0d\x0a)"
      R"(module:name=ReJSON,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a)"
      R"(module:name=bf,ver=80800,api=1,filters=0,usedby=[],using=[],options=[]\x0d\x0a)"
