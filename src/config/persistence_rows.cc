@@ -110,8 +110,9 @@ const Option kPersistenceTable[] = {
      .unit = OptionUnit::kMemory,
      .runtime = true,
      .ours = true,
-     .doc = "With less free space on the disk of the AOF, commands that need space are refused. "
-            "Below a quarter of it, all writes are; 0: only when the disk is full."},
+     .doc =
+         "With less free space on the disk of the AOF, commands that need space are refused. "
+         "Below a quarter of it, only removals are served; 0: only when the disk is nearly full."},
 };
 
 }  // namespace

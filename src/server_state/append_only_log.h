@@ -17,6 +17,7 @@ namespace cobnut {
 
 class MapTable;
 struct Options;
+enum class DiskUse : uint8_t;
 
 class AppendOnlyLog {
  public:
@@ -31,15 +32,15 @@ class AppendOnlyLog {
   virtual void try_write() = 0;
   virtual void write_now() = 0;
   // BGREWRITEAOF: writes all keys once more, and drops the files from before. False: that is going
-  // on already, and another one follows it.
+  // on already, and another one follows it. With appendonly no, it writes a log of the keys once.
   virtual bool begin_compaction() = 0;
   // DEBUG LOG-COMPACT: a compaction as the server begins it by itself, which copies little.
   virtual void begin_generational_compaction() = 0;
   virtual void set_file_bytes(uint64_t bytes) = 0;  // DEBUG LOG-FILE-SIZE
   // False: it began beside keys that it does not hold yet. A start would not find them.
   virtual bool is_whole() const = 0;
-  // Why a command with these flags may not write now: an error reply. Empty: it may.
-  virtual std::string refusal(uint64_t flags) const = 0;
+  // Why such a write may not run now: an error reply. Empty: it may.
+  virtual std::string refusal(DiskUse use) const = 0;
 
   // BACKUP: a copy of all that the log holds now, in the directory backups/NAME of `dir`. `done` is
   // called once, on another thread, when the copy is on disk or has failed.

@@ -275,8 +275,6 @@ TEST_CASE("log: it can be turned on and off, and takes the keys that are there w
     ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
-    CHECK(client.run({"BGREWRITEAOF"}).text() == "Background append only file rewriting started");
-    CHECK(eventually([&] { return contains(server.output(), "there is no AOF"); }));
     CHECK(client.run({"WAITAOF", "1", "0", "0"}).is_error());
     fill(client);
     for (int64_t turn = 0; turn < 3; turn++) {

@@ -67,7 +67,7 @@ struct BackupOnlyLog final : AppendOnlyLog {
   void begin_generational_compaction() override {}
   void set_file_bytes(uint64_t) override {}
   bool is_whole() const override { return true; }
-  std::string refusal(uint64_t) const override { return {}; }
+  std::string refusal(DiskUse) const override { return {}; }
   void back_up(const std::string&, Done done) override { end_backup = std::move(done); }
   Status follow(const Options&, const Options&) override { return Ok{}; }
   Status settle() override { return Ok{}; }

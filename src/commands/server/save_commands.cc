@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/errors.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
@@ -43,11 +42,9 @@ void cmd_bgsave(Context& cx, Args args) {
   }
 }
 
-// Without a log it has Redis's reply all the same: scripts of operators send it to each server.
 void cmd_bgrewriteaof(Context& cx, Args) {
-  const bool has_log = cx.server.aof.on.load();
-  if (!has_log) log::info("aof", "BGREWRITEAOF wrote nothing: with appendonly no there is no AOF");
-  !has_log || cx.server.aof.log->begin_compaction()
+  if (cx.server.aof.log == nullptr) return cx.reply.error(err::kNoLog);
+  cx.server.aof.log->begin_compaction()
       ? cx.reply.simple("Background append only file rewriting started")
       : cx.reply.simple("Background append only file rewriting scheduled");
 }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "clients/transaction.h"
 #include "executor/admission/access_check.h"
+#include "executor/admission/disk_use.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/eviction.h"
@@ -186,7 +187,7 @@ Bytes queue_has_memory(const AdmissionRequest& attempt) {
 [[gnu::noinline]] Bytes write_error(const AdmissionRequest& attempt) {
   const WriteGuards& guards = attempt.server.write_guards;
   if (guards.has(WriteGuard::kLog)) {
-    std::string refused = attempt.server.aof.log->refusal(attempt.flags());
+    std::string refused = attempt.server.aof.log->refusal(disk_use_of(attempt));
     if (!refused.empty()) return say(std::move(refused));
   }
   if (guards.has(WriteGuard::kSaver) && attempt.server.saving.saver->refuses_writes())

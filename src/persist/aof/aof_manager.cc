@@ -18,6 +18,7 @@
 #include "persist/aof/files/off_mark.h"
 #include "persist/aof/replay/log_start.h"
 #include "persist/aof/replay/redis_files.h"
+#include "persist/aof/replay/unfinished_copies.h"
 #include "persist/snapshot/aof_import.h"
 #include "persist/snapshot/dump_file.h"
 
@@ -25,6 +26,7 @@ namespace cobnut::aof {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{1};
+constexpr uint64_t kShortDiskBytes = 4 << 20;  // free space, for a lower min-free-disk
 
 std::string directory_of(const Options& options) { return options.dir + "/log"; }
 
@@ -40,6 +42,21 @@ OnCorruption on_corruption(LogCorrupt option) {
                                        : OnCorruption::kStop;
 }
 
+// A graceful stop ends the log after its last save. So `has_later_dump` tells of another run.
+void warn_if_stale(const Options& options, bool was_turned_off, bool has_later_dump) {
+  if (was_turned_off) {
+    log::warning("aof",
+                 "the AOF in %s was loaded. It lacks the changes that were made with appendonly no "
+                 "after its end",
+                 directory_of(options).c_str());
+  } else if (has_later_dump) {
+    log::warning("aof",
+                 "%s is newer than the AOF in %s, which was loaded. To load it instead, stop this "
+                 "server with SHUTDOWN NOSAVE, move that directory away and start again",
+                 dump_path(options).c_str(), directory_of(options).c_str());
+  }
+}
+
 }  // namespace
 
 AofManager::AofManager(Server& server, ChangeFeed& feed)
@@ -50,7 +67,7 @@ AofManager::AofManager(Server& server, ChangeFeed& feed)
                 compactor_.hurry();
                 compactor_.begin();
               }),
-      compactor_(server, feed, writer_) {
+      compactor_(server, feed, writer_, [this] { after_compaction(); }) {
   server.aof.log = this;
 }
 
@@ -92,12 +109,18 @@ Status AofManager::load_at_start(DumpSaver& saver) {
     return begun.log_id == 0 ? Status(Ok{}) : write_on(options, begun, std::move(*directory));
   };
   const std::string newer = newer_redis_file(options, **directory);
+  const bool has_later_dump = is_dump_later_than_log(options, **directory);
+  const bool was_turned_off = read_off_mark(directory_of(options)).last != 0;
+  if ((*directory)->free_bytes() < std::max(options.min_free_disk, kShortDiskBytes))
+    cut_unfinished_copies(**directory);
   auto begun = load_log(server_, directory_of(options), {.read = how, .then = then});
   if (!begun.ok()) return Error{begun.error()};
   if (begun->log_id != 0) {
     if (!server_.aof.lacks_keys.load()) checkpoint_ = begun->checkpoint;
     if (begun->has_damage) write_anew();
     if (!newer.empty()) warn_of(newer);
+    if (newer.empty())
+      warn_if_stale(options, was_turned_off, has_later_dump && begun->ends_cleanly);
     return Ok{};
   }
   const AofImportOptions names{.directory = options.appenddirname,
@@ -228,21 +251,33 @@ Status AofManager::begin_writer(std::unique_ptr<LogDirectory> directory, const F
 // Nobody is served before it is over. Otherwise a start after a crash would load the old file
 // again, and what clients had written since then would be lost.
 Status AofManager::write_first_compaction() {
+  compactor_.set_awaited(true);
   compactor_.begin();
   return finish_first_compaction();
 }
 
 Status AofManager::finish_first_compaction() {
+  compactor_.set_awaited(true);
+  Status finished = await_all_keys();
+  compactor_.set_awaited(false);
+  return finished;
+}
+
+Status AofManager::await_all_keys() {
+  const AppendOnlyLogState& aof = server_.aof;
+  const uint64_t shortages = compactor_.shortages();
   const auto is_wanted = [this] {  // until appendonly no, or SHUTDOWN NOSAVE
     return server_.aof.on.load() && server_.lifecycle.shutdown_may_wait();
   };
   const auto has_all = [this] { return is_whole() && compactor_.has_served(refill_.load()); };
   if (is_wanted() && !has_all()) compactor_.hurry();
   while (is_wanted() && !has_all()) {
-    if (!server_.aof.write_ok.load())
+    if (!aof.write_ok.load() || compactor_.shortages() != shortages)
       return Error{path() + ": the AOF cannot be written; free some space on its disk"};
     if (const std::string obstacle = compactor_.obstacle(); !obstacle.empty())
       return Error{path() + ": the AOF does not hold all keys yet: " + obstacle};
+    const bool rests = !aof.compaction_scheduled.load() && !aof.compaction_runs.load();
+    if (rests && is_wanted() && !has_all()) compactor_.begin();  // the last one has lacked room
     std::this_thread::sleep_for(kPoll);
   }
   return Ok{};
@@ -302,13 +337,14 @@ void AofManager::appended(const Effects& effects, uint32_t serial) {
   }
 }
 
-std::string AofManager::refusal(uint64_t flags) const {
-  return server_.aof.on.load() ? writer_.refusal(flags) : std::string();
+std::string AofManager::refusal(DiskUse use) const {
+  return server_.aof.on.load() ? writer_.refusal(use) : std::string();
 }
 
 // ---- compactions
 
 bool AofManager::begin_compaction() {
+  if (!server_.aof.on.load()) return ask_for_single_rewrite();
   const bool runs = server_.aof.compaction_runs.load();
   writer_.retry_soon();
   compactor_.begin();
@@ -318,6 +354,7 @@ bool AofManager::begin_compaction() {
 void AofManager::tick() {
   const AppendOnlyLogState& aof = server_.aof;
   end_refill();
+  watch_single_rewrite();
   if (!aof.on.load() || aof.compaction_runs.load() || aof.compaction_scheduled.load()) return;
   if (compactor_.is_due()) begin_generational_compaction();
 }
@@ -392,11 +429,17 @@ Status AofManager::begin_beside_data(const std::string& path) {
   return begun;
 }
 
-Status AofManager::turn_on(const Options& options) {
-  if (Status begun = begin_beside_data(directory_of(options)); !begun.ok())
-    return config_set_failed("appendonly", begun.error());
+Status AofManager::begin_recording(const Options& options) {
+  if (Status begun = begin_beside_data(directory_of(options)); !begun.ok()) return begun;
   keep_locations(true);
   feed_.add_reader(writer_.reader(), this);
+  return Ok{};
+}
+
+Status AofManager::turn_on(const Options& options) {
+  end_single_rewrite();
+  if (Status begun = begin_recording(options); !begun.ok())
+    return config_set_failed("appendonly", begun.error());
   server_.aof.on.store(true);
   compactor_.begin();
   return Ok{};
@@ -453,7 +496,7 @@ Status AofManager::verify() {
 }
 
 Status AofManager::begin_anew() {
-  if (!server_.aof.on.load()) return Ok{};
+  if (!server_.aof.on.load() && !is_rewriting_once()) return Ok{};
   Status begun = begin_beside_data(path());
   compactor_.begin();  // also after an error, which has ended the one that ran
   return begun;

@@ -59,7 +59,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   }
   void set_file_bytes(uint64_t bytes) override { feed_.stream().set_file_bytes(bytes); }
   bool is_whole() const override { return writer_.is_whole(); }
-  std::string refusal(uint64_t flags) const override;
+  std::string refusal(DiskUse use) const override;
   void back_up(const std::string& name, Done done) override {
     writer_.back_up(name, std::move(done));
   }
@@ -70,6 +70,8 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   Status begin_anew() override;
 
  private:
+  enum class SingleRewrite : uint8_t { kNone, kWanted, kBegins, kRuns, kFails };
+
   void appended(const Effects& effects, uint32_t serial) override;
 
   Options options_now() const;
@@ -82,12 +84,14 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   Status load_dump_instead(const Options& options, DumpSaver& saver,
                            std::unique_ptr<LogDirectory> directory);
   Status write_first_compaction();
+  Status await_all_keys();
   void write_anew();
   void judge_outbox(const std::string& directory, bool ends_cleanly);
   void forget_unlogged_keys(const MapTable& maps);
   void end_refill();
   static std::string warn_of_unread(const Options& options);  // returns the path, if any
   void warn_of(const std::string& newer) const;
+  Status begin_recording(const Options& options);
   Status turn_on(const Options& options);
   Status change_directory(const Options& options);
   Status begin_beside_data(const std::string& path);
@@ -99,6 +103,14 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   void keep_locations(bool keeps);
   Status write_on(const Options& options, const LoadedLog& begun,
                   std::unique_ptr<LogDirectory> directory);
+
+  // -- single_rewrite.cc: BGREWRITEAOF with appendonly no
+  bool ask_for_single_rewrite();
+  void begin_single_rewrite();
+  void after_compaction();
+  void watch_single_rewrite();
+  void end_single_rewrite();
+  bool is_rewriting_once() const;
 
   Server& server_;
   ChangeFeed& feed_;
@@ -116,6 +128,11 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   std::atomic<bool> always_{false};
   // The compaction request that ends the refill of maps; 0: there is none.
   std::atomic<uint64_t> refill_{0};
+  std::atomic<SingleRewrite> single_rewrite_{SingleRewrite::kNone};
+  std::string rewritten_dir_;  // the holder of all shards owns it, and the next one
+  MapTablePointer rewritten_maps_;
+  uint64_t rewrite_position_ = 0;  // the main thread owns it, and the next one
+  int64_t rewrite_moved_ms_ = 0;   // monotonic
 };
 
 }  // namespace cobnut::aof

@@ -8,15 +8,15 @@ from tests.harness import Runner, Suite
 from tests.harness.fixtures.log import LogFixture
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import (crashes, faults, histories, layouts, maps_and_stores, operations, parts, queues, releases, replicas,
-               side_data)
+from . import (crashes, faults, full_disks, histories, layouts, maps_and_stores, operations, parts, queues, releases,
+               replicas, side_data, without_log)
 
 CRASHES = [crashes.kills, crashes.power_cuts, crashes.torn_writes]
-SCENARIOS = (named([histories.random_history, *CRASHES]) |
+SCENARIOS = (named([histories.random_history, *CRASHES, full_disks.queue_meets_full_disk]) |
              tests_in(histories, faults, operations, replicas, maps_and_stores, parts, queues, side_data, layouts,
-                      releases))
+                      releases, full_disks, without_log))
 HISTORIES_FOR_RECORDING = 30
-SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 3 --samples 25", seconds=50)
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 3 --samples 25 --full-disks 5", seconds=50)
 
 
 def main() -> int:
@@ -26,6 +26,8 @@ def main() -> int:
     runner.add_argument("--seed", type=int, default=1, help="of the first round; default: %(default)s")
     runner.add_argument("--samples", type=positive, default=1000,
                         help="the most logs that one of those three starts from; default: %(default)s")
+    runner.add_argument("--full-disks", type=positive, default=50,
+                        help="how often queue_meets_full_disk meets one; default: %(default)s")
     runner.add_old_binary("an earlier release, for upgrade and rollback")
     given = runner.parse()
     cases = runner.cases(functools.partial(LogFixture, samples=given.samples, old_binary=given.old_binary))
@@ -33,4 +35,6 @@ def main() -> int:
     cases = with_seeds(cases, histories.random_history, seeds)
     for scenario in CRASHES:
         cases = with_seeds(cases, scenario, seeds[::HISTORIES_FOR_RECORDING])
+    cases = [case._replace(title=f"{case.title} --seed {given.seed}", arguments=[given.seed, given.full_disks])
+             if case.scenario is full_disks.queue_meets_full_disk else case for case in cases]
     return runner.run(cases)

@@ -275,6 +275,7 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   }
   uint64_t bytes = estimate(entry);
   counts_.living += bytes;
+  if (is_needless) counts_.unplaced += bytes;
   if (location.area() != Area::kStream) bytes += kMoreInCopy;
   // The next compaction copies a changed value, whichever files it chooses.
   if (!is_needless) keep(db, entry, spot, location.is_changed() ? 0 : bytes, bytes);
@@ -394,6 +395,15 @@ void CompactionWalk::copy_part() {
   const uint64_t last = cut.parts.numbers.back();
   shards_[shard_].parted[last] = std::move(cut.parts);
   partial_copy_.reset();
+}
+
+// The key loses its location, since that names only one of the parts (A3).
+void CompactionWalk::drop_partial_copy() {
+  const std::optional<PartialCopy> cut = std::exchange(partial_copy_, std::nullopt);
+  if (!cut) return;
+  const IgnoreExpiry still(home());
+  const Found found = home().peek(cut->name.first, Key(Bytes(cut->name.second)));
+  if (found) found.entry->set_location({});
 }
 
 // ---- large lists and streams (K7)

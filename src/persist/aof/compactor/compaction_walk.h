@@ -18,7 +18,7 @@
 //       may lack its source. The walk comes back to it before the compaction ends.
 //   K5  A large value goes into the stream in parts (value_parts.h). The key has the location of
 //       the last one so far, and the walk remembers the others. So a walk that is aborted within a
-//       shard must be followed by a full one.
+//       value must call drop_partial_copy().
 //   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
 //       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
 //   K7  A large list or stream is serialized in slices, and then appended in one frame with the
@@ -68,6 +68,7 @@ class CompactionWalk {
     uint64_t living = 0;
     uint64_t appended = 0;  // to the stream
     uint64_t kept = 0;
+    uint64_t unplaced = 0;  // a survey: the part of `living` that the compaction after it must copy
   };
 
   CompactionWalk(Server& server, LogStream& stream);
@@ -90,6 +91,7 @@ class CompactionWalk {
   void note_moved_in(int db, const Key& key);
   void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
   void note_changes(const Effects& effects);    // K7
+  void drop_partial_copy();                     // a walk that is aborted must call it (K5)
   void drop_frozen_copy();                      // a walk that is aborted must call it
 
   // -- the compactor's thread, between two slices (K6, K7)

@@ -14,8 +14,13 @@ uint64_t entry_bytes(const Server& server) {
   return server.sums.logged(*server.maps.table()).bytes;
 }
 
-Compactor::Compactor(Server& server, ChangeFeed& feed, LogWriter& writer)
-    : server_(server), feed_(feed), stream_(feed.stream()), writer_(writer) {}
+Compactor::Compactor(Server& server, ChangeFeed& feed, LogWriter& writer,
+                     std::function<void()> on_end)
+    : server_(server),
+      feed_(feed),
+      stream_(feed.stream()),
+      writer_(writer),
+      on_end_(std::move(on_end)) {}
 
 Status Compactor::start() {
   if (worker_.is_running()) return Ok{};
@@ -43,6 +48,7 @@ void Compactor::cancel() {
   const MutexLock lock(mutex_);
   cancelled_.store(true);
   wanted_ = false;
+  setback_.reset();
   server_.aof.compaction_scheduled.store(false);
 }
 
@@ -65,13 +71,16 @@ uint64_t Compactor::changes() const {
 }
 
 // A compaction leaves some garbage. So the next one also waits for changes that are worth a walk.
-bool Compactor::is_due() const {
+bool Compactor::is_due() {
   // The share of the log that new changes must reach, if the configured percentage is 100.
   constexpr double kNewerLeast = 0.16;
+  if (const std::optional<bool> due = is_due_for_room()) return *due;
   const uint64_t bytes = server_.aof.bytes.load(), base = server_.aof.base_bytes.load();
   const uint64_t percent = percent_.load();
-  if (percent == 0 || bytes < least_bytes_.load() || bytes <= base) return false;
-  if ((bytes - base) / std::max<uint64_t>(base / 100, 1) < percent) return false;
+  if (percent == 0) return false;
+  const bool has_grown = bytes >= least_bytes_.load() && bytes > base &&
+                         (bytes - base) / std::max<uint64_t>(base / 100, 1) >= percent;
+  if (!has_grown && !is_last_chance()) return false;
   const auto newer = static_cast<int64_t>(changes() - changes_seen_.load());
   const double share = kNewerLeast * static_cast<double>(std::min<uint64_t>(percent, 100)) / 100;
   return static_cast<double>(newer) >= share * static_cast<double>(bytes);
@@ -93,15 +102,33 @@ void Compactor::run() {
     return true;
   };
   while (worker_.wait_for_work(take_request)) {
-    const int64_t began_ms = monotonic_clock_ms();
-    aof.compaction_began_s.store(wall_clock_ms() / 1000);
-    aof.copied_before.store(aof.copied.load());
-    const Outcome outcome =
-        is_full || !trusts_locations() ? full_compaction() : generational_compaction();
-    previous_began_ms_ = began_ms;
-    note_outcome(outcome, request, monotonic_clock_ms() - began_ms);
+    compact(is_full, request);
     aof.compaction_runs.store(false);
   }
+}
+
+// `was_asked`: somebody has asked for a full compaction.
+void Compactor::compact(bool was_asked, uint64_t request) {
+  AppendOnlyLogState& aof = server_.aof;
+  const int64_t began_ms = monotonic_clock_ms();
+  aof.compaction_began_s.store(wall_clock_ms() / 1000);
+  aof.copied_before.store(aof.copied.load());
+  decide_on_reserve(1);
+  const bool is_full = was_asked || !trusts_locations();
+  const Outcome outcome = is_full        ? full_compaction()
+                          : is_disk_low_ ? reclaim()
+                                         : generational_compaction(false);
+  previous_began_ms_ = began_ms;
+  note_outcome(outcome, request);
+  if (lacks_room(outcome)) {
+    note_shortage(was_asked);
+    give_space_back(outcome);
+  }
+  const int64_t took_ms = monotonic_clock_ms() - began_ms;
+  aof.compaction_took_s.store(took_ms / 1000);
+  note_setback(outcome, was_asked, took_ms);
+  if (outcome == Outcome::kEnded) log_end(is_full, took_ms);
+  if (outcome != Outcome::kAborted && !worker_.is_stopping()) on_end_();
 }
 
 std::string Compactor::obstacle() {
@@ -123,10 +150,10 @@ void Compactor::note_obstacle(const std::string& obstacle) {
   if (!obstacle.empty() && !stopped()) worker_.wait_for(kRetryAfter);
 }
 
-void Compactor::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms) {
+void Compactor::note_outcome(Outcome outcome, uint64_t request) {
   AppendOnlyLogState& aof = server_.aof;
-  aof.compaction_took_s.store(took_ms / 1000);
-  aof.compaction_ok.store(outcome == Outcome::kEnded || stopped());
+  if (outcome == Outcome::kNothingToFree) return;
+  if (outcome == Outcome::kEnded || !stopped()) aof.compaction_ok.store(outcome == Outcome::kEnded);
   may_keep_ = outcome != Outcome::kKeptFilesFailed;
   if (outcome == Outcome::kAborted) {
     trusted_incarnation_.store(kNoIncarnation);
@@ -137,14 +164,18 @@ void Compactor::note_outcome(Outcome outcome, uint64_t request, int64_t took_ms)
   hurries_.store(false);
   served_.store(request);
   aof.compactions.fetch_add(1);
+}
+
+void Compactor::log_end(bool was_full, int64_t took_ms) const {
+  const AppendOnlyLogState& aof = server_.aof;
   const auto copied = static_cast<unsigned long long>(aof.copied.load() - aof.copied_before.load());
-  if (!seen_) {
+  if (was_full) {
     log::info("aof", "the AOF is rewritten bytes=%llu ms=%lld", copied,
               static_cast<long long>(took_ms));
   } else {
     log::info("aof", "the AOF is compacted bytes=%llu living=%llu copied=%llu ms=%lld",
               static_cast<unsigned long long>(aof.bytes.load()),
-              static_cast<unsigned long long>(seen_->living), copied,
+              static_cast<unsigned long long>(aof.base_bytes.load()), copied,
               static_cast<long long>(took_ms));
   }
 }

@@ -20,18 +20,29 @@
 //   G7  A compaction waits at a cold value that it cannot read (K6), and counts as failed
 //       meanwhile. It deletes no file, so the last good copy stays. To begin anew would copy all
 //       keys each time.
+//   G8  A compaction leaves the reserve of the disk free, unless no command that needs space is
+//       served anyway: the disk is low or has failed, or a start or a shutdown waits. It does not
+//       begin if its copies would not fit, and stops as soon as the rest of them does not.
+//   G9  On a low disk, compactions reclaim the garbage in rounds, whatever the thresholds say. A
+//       round copies only what fits, and runs only if it frees more than that.
+//   G10  A compaction that stops for lack of room gives its space back. Its kept files are deleted.
+//       Its copies in the stream lie between changes, so the same rounds reclaim the records that
+//       they replace. A log that does not count yet begins anew.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/worker.h"
 #include "persist/aof/compactor/compaction_walk.h"
+#include "persist/aof/compactor/file_choice.h"
 #include "persist/aof/compactor/live_records.h"
 #include "persist/aof/writer/log_stream.h"
 #include "persist/aof/writer/log_writer.h"
@@ -51,7 +62,8 @@ class Compactor {
     uint64_t percent = 0;      // auto-aof-rewrite-percentage
   };
 
-  Compactor(Server& server, ChangeFeed& feed, LogWriter& writer);
+  // `on_end`: called on the compactor's thread after each compaction that was not aborted.
+  Compactor(Server& server, ChangeFeed& feed, LogWriter& writer, std::function<void()> on_end);
   ~Compactor() { end(); }
 
   Status start();  // the thread, which then waits. REQUIRES: one caller at a time
@@ -61,7 +73,7 @@ class Compactor {
 
   // -- any thread
   void set_limits(const Limits& limits);
-  bool is_due() const;  // the log has grown enough for a compaction
+  bool is_due();  // the log has grown enough for a compaction, or the disk needs one
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
   std::string obstacle();                   // why the compaction waits (G7); empty: it does not
   CompactionWalk& walk() { return walk_; }  // the caller must hold a shard
@@ -76,10 +88,20 @@ class Compactor {
   void end();     // for good. REQUIRES: the loops still run, unless there was no compaction
   // Somebody waits for the end of the next compaction: it is not throttled as G5 says.
   void hurry() { hurries_.store(true); }
+  // A start or a shutdown waits, so compactions may use the reserve (G8).
+  void set_awaited(bool is_awaited) { is_awaited_.store(is_awaited); }
+  uint64_t shortages() const { return shortages_.load(); }  // compactions that have lacked room
 
  private:
   static constexpr uint64_t kNoIncarnation = UINT64_MAX;
-  enum class Outcome : uint8_t { kEnded, kAborted, kKeptFilesFailed };
+  enum class Outcome : uint8_t {
+    kEnded,
+    kAborted,
+    kKeptFilesFailed,
+    kNoRoom,         // it has copied nothing
+    kOutOfRoom,      // it has stopped on its way
+    kNothingToFree,  // the disk is low, and the log has no garbage that is worth a compaction
+  };
   class Pace;
   // What a walk leaves for the next compaction (G3).
   struct Survey {
@@ -87,22 +109,41 @@ class Compactor {
     LiveRecords live_records;
     uint64_t living;
     std::set<FileName> fresh;  // the kept files that it has made
+    uint64_t unplaced = 0;     // as in CompactionWalk::Counts
+  };
+  struct RoomPlan {
+    std::set<FileName> chosen;
+    uint64_t copies = 0;             // bytes
+    std::optional<Outcome> refusal;  // why the compaction does not begin
+  };
+  // How things stood when a compaction last lacked room, or left the disk low.
+  struct Setback {
+    bool has_failed;
+    bool was_low;
+    int64_t until_ms;  // monotonic: no attempt begins before
+    uint64_t free, entry_bytes, changes;
   };
 
   // -- compactor.cc: when compactions run
   void run();
-  void note_outcome(Outcome outcome, uint64_t request, int64_t took_ms);
+  void compact(bool was_asked, uint64_t request);
+  void note_outcome(Outcome outcome, uint64_t request);
+  void log_end(bool was_full, int64_t took_ms) const;
   void note_obstacle(const std::string& obstacle);
   uint64_t changes() const;
   bool stopped() const { return worker_.is_stopping() || cancelled_.load(); }
 
   // -- compactor_run.cc: one compaction
   Outcome full_compaction();
-  Outcome generational_compaction();
+  Outcome generational_compaction(bool reclaims);
+  Outcome copy_and_mark(const Survey& seen, const std::optional<RoomPlan>& plan);
   bool survey();
   std::optional<LogWriter::Compaction> begin_walk(Kind kind);
   std::optional<Inventory> files_before(const LogWriter::Compaction& compaction) const;
   uint64_t room_for_garbage(uint64_t living) const;
+  std::vector<OlderFile> older_files(const Survey& seen, const Inventory& files,
+                                     uint32_t serial) const;
+  void add_far_behind(const Survey& seen, const Inventory& files, std::set<FileName>& chosen) const;
   std::set<FileName> choose(const Survey& seen, const Inventory& files, uint32_t serial) const;
   uint32_t youngest_in(FileName name, const Inventory::File& file) const;
   void note_ages(const Inventory& files, const std::set<FileName>& chosen,
@@ -116,10 +157,29 @@ class Compactor {
                       Pace& pace);
   void forget_deleted_files(uint32_t from);
 
+  // -- compactor_room.cc: a disk that is short of space
+  static bool lacks_room(Outcome outcome) {
+    return outcome == Outcome::kNoRoom || outcome == Outcome::kOutOfRoom;
+  }
+  uint64_t estimate_living() const;  // bytes that a full compaction would copy
+  void decide_on_reserve(uint64_t reserves);
+  uint64_t room() const;  // bytes that the compaction may still write
+  bool has_room_for(uint64_t copies);
+  RoomPlan plan_for_room(const Survey& seen, bool reclaims);
+  Outcome reclaim();
+  void give_space_back(Outcome outcome);
+  void note_shortage(bool was_asked);
+  void note_setback(Outcome outcome, bool was_asked, int64_t took_ms);
+  std::optional<Setback> setback() const;
+  bool is_over(const Setback& setback, const DiskReading& disk) const;
+  std::optional<bool> is_due_for_room();
+  bool is_last_chance() const;
+
   Server& server_;
   ChangeFeed& feed_;
   LogStream& stream_;
   LogWriter& writer_;
+  const std::function<void()> on_end_;
   CompactionWalk walk_{server_, stream_};
 
   // the compactor's thread
@@ -128,8 +188,12 @@ class Compactor {
   std::set<FileName> far_behind_;              // as LogLocations names them
   std::map<uint32_t, uint32_t> kept_serials_;  // the youngest record's, by kept file
   uint32_t next_kept_ = 1;
-  bool may_keep_ = true;           // G6
-  int64_t previous_began_ms_ = 0;  // monotonic
+  bool may_keep_ = true;            // G6
+  int64_t previous_began_ms_ = 0;   // monotonic
+  bool is_disk_low_ = false;        // when the compaction began
+  uint64_t kept_free_ = 0;          // bytes that it leaves if it uses the reserve
+  uint64_t needed_ = 0;             // the room that it has asked for, in bytes
+  uint64_t began_entry_bytes_ = 0;  // entry_bytes() when its last walk was about to begin
 
   // any thread
   std::atomic<uint64_t> least_bytes_{0}, percent_{0};
@@ -138,12 +202,14 @@ class Compactor {
   std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> hurries_{false};
-  std::atomic<uint64_t> served_{0};
-  Mutex mutex_;
+  std::atomic<bool> is_awaited_{false};
+  std::atomic<uint64_t> served_{0}, shortages_{0};
+  mutable Mutex mutex_;
   bool wanted_ GUARDED_BY(mutex_) = false;  // a compaction is scheduled
   bool wants_full_ GUARDED_BY(mutex_) = false;
   uint64_t requests_ GUARDED_BY(mutex_) = 0;
   std::string obstacle_ GUARDED_BY(mutex_);
+  std::optional<Setback> setback_ GUARDED_BY(mutex_);
   Worker worker_;
 };
 

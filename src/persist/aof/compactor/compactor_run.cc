@@ -10,7 +10,6 @@
 #include "executor/locks/shard_guard.h"
 #include "persist/aof/compactor/compaction_pace.h"
 #include "persist/aof/compactor/compactor.h"
-#include "persist/aof/compactor/file_choice.h"
 #include "server_state/feature_table.h"
 
 namespace cobnut::aof {
@@ -45,11 +44,13 @@ void note_far_behind(const LogLocations& locations, std::set<FileName>& files) {
 
 }  // namespace
 
-// Throttles the compaction (G5).
+// Throttles the compaction (G5), and watches its room on the disk (G8).
 class Compactor::Pace {
  public:
-  explicit Pace(const Compactor& compactor)
+  // `planned`: the bytes that it expects to copy. A survey has none, and needs no room.
+  Pace(const Compactor& compactor, std::optional<uint64_t> planned)
       : compactor_(compactor),
+        planned_(planned),
         began_ms_(monotonic_clock_ms()),
         appended_(compactor.stream_.appended()),
         log_bytes_(compactor.server_.aof.bytes.load() + compactor.writer_.waiting()) {}
@@ -66,11 +67,36 @@ class Compactor::Pace {
   // After a slice. One that has copied nothing has no reason to wait for the disk.
   void keep() {
     yield_core();
+    check_room();
     if (std::exchange(copied_before_, copied()) == copied()) return;
-    while (!compactor_.stopped() && is_ahead()) std::this_thread::sleep_for(kPollInterval);
+    while (goes_on() && is_ahead()) {
+      std::this_thread::sleep_for(kPollInterval);
+      check_room();
+    }
+  }
+  bool goes_on() const { return !compactor_.stopped() && !is_out_of_room_; }
+  // REQUIRES: the walk has not reached its end.
+  Outcome failure() const {
+    const bool is_valid = compactor_.writer_.incarnation() == compactor_.incarnation_;
+    return is_out_of_room_ && is_valid && !compactor_.stopped() ? Outcome::kOutOfRoom
+                                                                : Outcome::kAborted;
   }
 
  private:
+  void check_room() {
+    constexpr int64_t kCheckEveryMs = 10;
+    constexpr uint64_t kCheckEveryBytes = 64 << 10;
+    constexpr uint64_t kMarginBytesMax = 512 << 10;  // for the copies until the next check
+    if (!planned_) return;
+    const int64_t now_ms = monotonic_clock_ms();
+    if (now_ms < checks_at_ms_ && copied() < checks_at_bytes_) return;
+    checks_at_ms_ = now_ms + kCheckEveryMs;
+    checks_at_bytes_ = copied() + kCheckEveryBytes;
+    const uint64_t rest = *planned_ - std::min(*planned_, copied());
+    const uint64_t margin = std::min(std::max(copied(), *planned_) / 16, kMarginBytesMax);
+    is_out_of_room_ |= compactor_.room() <= rest + margin;
+  }
+
   bool is_ahead() {
     const bool late = look();
     if (compactor_.stream_.waiting() > (late ? kWaitingMostWhenLate : kWaitingMost)) return true;
@@ -101,46 +127,65 @@ class Compactor::Pace {
   }
 
   const Compactor& compactor_;
+  const std::optional<uint64_t> planned_;
   const int64_t began_ms_;
   const uint64_t appended_;
   const uint64_t log_bytes_;
   uint64_t copied_before_ = 0;
-  uint64_t alive_ = 0;       // Bytes of all live keys, at the last count.
-  int64_t recounts_us_ = 0;  // monotonic
+  uint64_t alive_ = 0;        // Bytes of all live keys, at the last count.
+  int64_t recounts_us_ = 0;   // monotonic
+  int64_t checks_at_ms_ = 0;  // monotonic
+  uint64_t checks_at_bytes_ = 0;
+  bool is_out_of_room_ = false;
 };
 
 // ---- the two kinds of compactions
 
 Compactor::Outcome Compactor::full_compaction() {
+  // Small collections take up to four times as much in memory as in the log. A log that does not
+  // count yet is easily deleted, so its first attempt hopes for that.
+  const bool hopes = !writer_.is_whole() && (!setback() || is_awaited_.load());
+  const uint64_t planned = estimate_living() / (hopes ? 4 : 1);
+  if (!has_room_for(planned)) return Outcome::kNoRoom;
   seen_.reset();
   const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kFull);
   if (!compaction) return Outcome::kAborted;
-  Pace pace(*this);
-  if (!walk_keys({}, pace) || !copy_the_rest(pace) ||
-      !end_compaction(*compaction, {.from = compaction->serial}, pace))
-    return Outcome::kAborted;
+  Pace pace(*this, planned);
+  if (!walk_keys({}, pace) || !copy_the_rest(pace)) return pace.failure();
+  if (!end_compaction(*compaction, {.from = compaction->serial}, pace)) return Outcome::kAborted;
   trusted_incarnation_.store(compaction->incarnation);
   return Outcome::kEnded;
 }
 
-Compactor::Outcome Compactor::generational_compaction() {
+// If the disk may lack room, a new survey tells how much the compaction will copy.
+Compactor::Outcome Compactor::generational_compaction(bool reclaims) {
+  if (!has_room_for(0)) return Outcome::kNoRoom;
+  const bool is_tight = reclaims || !has_room_for(2 * estimate_living());
   const bool is_recent =
-      seen_ && changes() - changes_seen_.load() <= room_for_garbage(seen_->living);
+      !is_tight && seen_ && changes() - changes_seen_.load() <= room_for_garbage(seen_->living);
   if (!is_recent && !survey()) return Outcome::kAborted;
   const Survey seen = *std::exchange(seen_, std::nullopt);
+  if (!is_tight) return copy_and_mark(seen, std::nullopt);
+  const RoomPlan plan = plan_for_room(seen, reclaims);
+  return plan.refusal ? *plan.refusal : copy_and_mark(seen, plan);
+}
+
+Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
+                                            const std::optional<RoomPlan>& plan) {
   stream_.need_format(kSecondFormat);
   const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kGenerational);
   if (!compaction) return Outcome::kAborted;
-  Pace pace(*this);
+  Pace pace(*this, plan ? plan->copies : estimate_living());
   const std::optional<Inventory> files = files_before(*compaction);
   if (!files) return Outcome::kAborted;
 
-  const std::set<FileName> chosen = choose(seen, *files, compaction->serial);
+  std::set<FileName> chosen = plan ? plan->chosen : choose(seen, *files, compaction->serial);
+  add_far_behind(seen, *files, chosen);
   LiveRecords live_records(*files, seen.serial, server_.shards.size(), chosen, seen.fresh);
   KeptFiles kept(*files, stream_.file_bytes(), next_kept_, server_.aof);
   if (!walk_keys({&live_records, may_keep_ ? &kept : nullptr, previous_began_ms_}, pace) ||
       !copy_the_rest(pace))
-    return Outcome::kAborted;
+    return pace.failure();
   auto made = kept.finish();
   if (!made.ok()) {
     log::warning("aof", "cannot write a .kept file: %s; this compaction has no effect directory=%s",
@@ -170,12 +215,16 @@ Compactor::Outcome Compactor::generational_compaction() {
 bool Compactor::survey() {
   const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kSurvey);
   if (!compaction) return false;
-  Pace pace(*this);
+  Pace pace(*this, std::nullopt);
   const std::optional<Inventory> files = files_before(*compaction);
   if (!files) return false;
   LiveRecords live_records(*files, compaction->serial, server_.shards.size(), {}, {});
   if (!walk_keys({.live_records = &live_records}, pace)) return false;
-  seen_.emplace(Survey{compaction->serial, std::move(live_records), walk_.counts().living, {}});
+  seen_.emplace(Survey{compaction->serial,
+                       std::move(live_records),
+                       walk_.counts().living,
+                       {},
+                       walk_.counts().unplaced});
   return true;
 }
 
@@ -222,24 +271,35 @@ uint64_t Compactor::room_for_garbage(uint64_t living) const {
   return static_cast<uint64_t>(static_cast<double>(living) * kLeft * percent / 100);
 }
 
-std::set<FileName> Compactor::choose(const Survey& seen, const Inventory& files,
-                                     uint32_t serial) const {
+// The files that a compaction after this walk may choose.
+std::vector<OlderFile> Compactor::older_files(const Survey& seen, const Inventory& files,
+                                              uint32_t serial) const {
   std::vector<OlderFile> older;
-  std::set<FileName> forced;
   for (const auto& [name, file] : files.all()) {
     const auto counted = seen.live_records.files().find(name);
     if (file.serial >= seen.serial || counted == seen.live_records.files().end()) continue;
-    if (far_behind_.contains(as_in_locations(name, file))) forced.insert(name);
     if (seen.fresh.contains(name)) continue;
     const uint32_t youngest = youngest_in(name, file);
     older.push_back({name, file.bytes, counted->second.living, counted->second.cost,
                      serial - std::min(serial, youngest)});
   }
+  return older;
+}
+
+void Compactor::add_far_behind(const Survey& seen, const Inventory& files,
+                               std::set<FileName>& chosen) const {
+  for (const auto& [name, file] : files.all()) {
+    if (file.serial < seen.serial && seen.live_records.files().contains(name) &&
+        far_behind_.contains(as_in_locations(name, file)))
+      chosen.insert(name);
+  }
+}
+
+std::set<FileName> Compactor::choose(const Survey& seen, const Inventory& files,
+                                     uint32_t serial) const {
   const uint64_t wanted = seen.living + room_for_garbage(seen.living);
-  std::set<FileName> chosen = choose_files(
-      std::move(older), files.bytes() - std::min(files.bytes(), wanted), stream_.file_bytes());
-  chosen.merge(forced);
-  return chosen;
+  return choose_files(older_files(seen, files, serial),
+                      files.bytes() - std::min(files.bytes(), wanted), stream_.file_bytes());
 }
 
 // A serial. For a kept file from before the start it is unknown, and 0.
@@ -275,7 +335,7 @@ bool Compactor::walk_keys(const CompactionWalk::Plan& plan, Pace& pace) {
 
 bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
   bool more = true;
-  for (; more && !stopped() && writer_.incarnation() == incarnation_; pace.keep()) {
+  for (; more && pace.goes_on() && writer_.incarnation() == incarnation_; pace.keep()) {
     walk_.make_room();
     walk_.read_ahead();
     with_shard(server_, index, [&] { more = walk_.slice(); });
@@ -286,8 +346,12 @@ bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
   }
   walk_.drop_loads();
   note_obstacle("");
-  if (more) with_shard(server_, index, [&] { walk_.drop_frozen_copy(); });
-  return !more;
+  if (!more) return true;
+  with_shard(server_, index, [&] {
+    walk_.drop_partial_copy();
+    walk_.drop_frozen_copy();
+  });
+  return false;
 }
 
 // What is no key (G4), and the keys that have moved meanwhile (K4).
@@ -320,7 +384,7 @@ bool Compactor::copy_moved_keys(Pace& pace) {
 bool Compactor::copy_side_data(const SideData& kind, Pace& pace) {
   for (size_t i = 0; i < (kind.traits.has_keys ? server_.shards.size() : 1); i++) {
     for (SideData::Next from = ""; from; pace.keep()) {
-      if (stopped()) return false;
+      if (!pace.goes_on()) return false;
       with_shard(server_, i, [&] {
         std::string records;
         from = kind.records(i, *from, records);

@@ -21,8 +21,8 @@ double benefit_of(const OlderFile& file) {
 
 }  // namespace
 
-std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess,
-                                uint64_t file_bytes) {
+std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess, uint64_t file_bytes,
+                                uint64_t cost_max) {
   const auto is_small = [&](const OlderFile& file) {
     return std::max(file.bytes, file.cost) < file_bytes / kSmallFilePart;
   };
@@ -33,6 +33,8 @@ std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess,
   for (const OlderFile& file : files) {
     const bool pays = garbage_of(file) * 100 >= file.bytes * kGarbageLeastPercent;
     if (!(pays && freed < excess) && !(merges && is_small(file))) continue;
+    if (file.cost > cost_max) continue;
+    cost_max -= file.cost;
     chosen.insert(file.name);
     freed += garbage_of(file);
   }

@@ -20,7 +20,9 @@ struct OlderFile {
 };
 
 // Chooses files until they have `excess` bytes of garbage. A file with less than 5 % garbage is not
-// worth it. Files far below `file_bytes` are merged as soon as there are many.
-std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess, uint64_t file_bytes);
+// worth it. Files far below `file_bytes` are merged as soon as there are many. The cost of all
+// chosen files is at most `cost_max`.
+std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess, uint64_t file_bytes,
+                                uint64_t cost_max = UINT64_MAX);
 
 }  // namespace cobnut::aof

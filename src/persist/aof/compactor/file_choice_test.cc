@@ -40,6 +40,13 @@ TEST_CASE("file choice: one part of a large value makes its file as dear as the 
   CHECK(chosen_of(files, 1) == "2 ");
 }
 
+TEST_CASE("file choice: a file that is too dear for the room stays, and a cheaper one goes") {
+  const std::vector<OlderFile> files = {older(1, 100, 5), older(2, 600, 900), older(3, 300, 5)};
+  CHECK(choose_files(files, 99'999, 1000, 99).empty());
+  CHECK(choose_files(files, 99'999, 1000, 599) == std::set{files[0].name, files[2].name});
+  CHECK(choose_files(files, 99'999, 1000, 700) == std::set{files[0].name, files[1].name});
+}
+
 TEST_CASE("file choice: small files are merged when there are many") {
   std::vector<OlderFile> files = {older(100, 1000, 5)};
   for (uint32_t number = 1; number <= 16; number++) files.push_back(older(number, 50, 5, 50));

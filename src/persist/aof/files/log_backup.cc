@@ -89,4 +89,9 @@ Status check_no_restore(const std::string& dir) {
   return Error{"a restore into this directory has not finished: run it again, or delete " + path};
 }
 
+bool is_shared_file(const std::string& path) {
+  struct stat file_stat {};
+  return stat(path.c_str(), &file_stat) != 0 || file_stat.st_nlink > 1;
+}
+
 }  // namespace cobnut::aof

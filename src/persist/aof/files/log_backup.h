@@ -28,4 +28,7 @@ void remove_snapshot_mark(const std::string& directory);
 constexpr char kRestoringName[] = "log.restoring";
 Status check_no_restore(const std::string& dir);
 
+// Whether a backup may share this file. Then it must not be cut, and deleting it frees nothing.
+bool is_shared_file(const std::string& path);
+
 }  // namespace cobnut::aof

@@ -102,7 +102,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
 }
 
 Status LogDirectory::lock() {
-  lock_ = openat(directory_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
+  lock_ = openat(directory_, kLockName, O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
   if (lock_ < 0) return file_error(path_, "cannot write to the folder of the data log");
   int result = 0;
   do {

@@ -30,6 +30,8 @@ int sync_parent(const std::string& path);
 // Gives a small file new content, all or nothing. The disk has it when the directory is synced.
 int replace_file(int directory, const std::string& name, Bytes content);
 
+constexpr char kLockName[] = "lock";  // the file that LogDirectory locks
+
 // A file of the stream is called N.log.new until the disk has all files before it (W1).
 constexpr char kProvisionalSuffix[] = ".new";
 inline std::string provisional_name(uint32_t number) {

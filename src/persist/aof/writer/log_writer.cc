@@ -46,12 +46,14 @@ Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeade
   directory_ = std::move(directory);
   next_ = first;
   skipped_before_ = has_damage ? first.number : 0;
-  last_needed_ = first.number;
+  last_needed_ = first_unfinished_ = first.number;
   written_ = synced_ = stream_.appended();  // by then others may have read the stream for long
   server_.aof.durable.store(written_);
   is_whole_.store((first.flags & FileHeader::kBesideData) == 0);
   synced_ms_ = worked_ms_ = monotonic_clock_ms();
   directory_->remove_provisional_files();
+  disk_.open(directory_->descriptor());
+  const DiskReading disk = disk_.adjust(files_.bytes());
   int error = has_damage ? name_newest(first.number - 1, 0) : 0;
   if (error == 0) error = make_file(0);
   if (error == 0 && has_damage) error = directory_->sync();
@@ -60,15 +62,18 @@ Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeade
     disk_is_full();
   } else if (error != 0) {
     const std::string path = directory_->path();
+    disk_.close();
     directory_.reset();  // the next try locks it again
     return Error{path + ": cannot begin a file of the data log: " + strerror(error)};
   }
+  if (is_whole()) judge_disk(disk);  // before the first write
   publish_written(written_);
   Result<Thread> started = start_thread(
       "log", [this] { run(); }, ThreadKind::kBackground);
   if (!started.ok()) {
     if (file_ != nullptr && !is_whole()) directory_->remove(file_->header().number);
     file_.reset();
+    disk_.close();
     directory_.reset();
     return Error{started.error()};
   }
@@ -165,6 +170,11 @@ bool LogWriter::write_waiting(Turn turn) {
   bool worked = false;
   do {
     if (write_error_.code == 0) worked |= write_frames();
+    if (is_full(write_error_.code) && disk_.release_ballast()) {
+      write_error_ = {};
+      checks_space_at_ = 0;
+      worked |= write_frames();
+    }
     if (write_error_.code != 0) handle_error(std::exchange(write_error_, {}));
     wake_waiting_loops();
   } while (written_ < end && file_ != nullptr && closed_.size() == kClosedFilesMax && sync(turn));
@@ -348,7 +358,8 @@ void LogWriter::idle(bool worked) {
   const bool will_sync =
       fsync_policy_.load() == FsyncPolicy::kEverySecond && written_ != server_.aof.durable.load();
   const int64_t sync_in_ms = synced_ms_ + kSyncEveryMs - monotonic_clock_ms();
-  sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, kSleepMs) : kSleepMs);
+  const int64_t most_ms = allowed_.load() == DiskUse::kGrow ? kSleepMs : kRetryMs;
+  sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, most_ms) : most_ms);
   awake();
 }
 

@@ -11,6 +11,7 @@
 //   W3  A new file says from which file on the stream is everything. That is known before the files
 //       in front of it are deleted.
 //   W4  On a full disk nothing is lost: frames stay in memory and are written when there is room.
+//       Before that, the ballast is released, and fewer and fewer writes are served (disk_space.h).
 //   W5  After a failed write or sync nobody knows what the old file holds, and it is not synced
 //       again. The files after it say so, and a new one begins. Until a compaction has copied all
 //       keys into the new files, commands that write are refused. If that fails too, the next
@@ -48,6 +49,7 @@
 #include "persist/aof/files/log_inventory.h"
 #include "persist/aof/files/log_newest.h"
 #include "persist/aof/files/off_mark.h"
+#include "persist/aof/writer/disk_space.h"
 #include "persist/aof/writer/log_stream.h"
 #include "persist/aof/writer/log_tail.h"
 #include "server_state/server.h"
@@ -98,8 +100,8 @@ class LogWriter final : public Mailbox {
   void sync_soon();   // whatever the rule says
   void retry_soon();  // after a failure (W5)
   void set_fsync_policy(FsyncPolicy rule) { fsync_policy_.store(rule); }
-  void set_free_least(uint64_t bytes) { free_least_.store(bytes); }
-  std::string refusal(uint64_t flags) const;          // as AppendOnlyLog::refusal()
+  void set_free_least(uint64_t bytes) { disk_.set_min_free(bytes); }
+  std::string refusal(DiskUse use) const;             // as AppendOnlyLog::refusal()
   bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
   // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
   // until it returns. An error of the disk means that it was not called.
@@ -131,10 +133,16 @@ class LogWriter final : public Mailbox {
   void end_compaction(const Compaction& compaction, CompactionResult result);
   enum class Ended : uint8_t { kNotYet, kYes, kInvalidated };
   Ended has_ended(const Compaction& compaction) const;
+  DiskReading read_disk() { return disk_.read(server_.aof.bytes.load()); }  // waits for the disk
+  DiskReading last_disk_reading() const { return disk_.last(); }            // at most a second old
+  // Meanwhile, commands that need space stay refused until twice the reserve is free (G9).
+  void set_reclaiming(bool reclaims) { reclaims_.store(reclaims); }
+  // Soon deletes the copies of a full compaction that was given up, if the log can do without their
+  // files: it does not hold all keys yet, or the disk has failed.
+  void give_up_copies();
 
  private:
   static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
-  enum class Space : uint8_t { kEnough, kLow, kNone };
   // Files that are complete and not synced: 64 MiB. Then frames wait for the disk in memory.
   static constexpr size_t kClosedFilesMax = 8;
   enum class Turn : uint8_t { kKept, kLent };  // while the log's thread waits for the disk (W8)
@@ -220,7 +228,9 @@ class LogWriter final : public Mailbox {
   void end_failed_log();
   void drop_copies();
   void forget_needs();
+  void restart_unfinished_log();
   void check_free_space();
+  void judge_disk(const DiskReading& disk);
   void tell_loops();
 
   Server& server_;
@@ -235,9 +245,10 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> retry_wanted_{false};
   std::atomic<bool> is_whole_{true};
   std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
-  std::atomic<uint64_t> free_least_{0};
+  DiskSpace disk_;
+  std::atomic<bool> reclaims_{false};
   std::atomic<size_t> closed_files_{0};
-  std::atomic<Space> space_{Space::kEnough};
+  std::atomic<DiskUse> allowed_{DiskUse::kGrow};
   mutable Mutex mutex_;
   bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
   Inventory published_ GUARDED_BY(mutex_);
@@ -268,6 +279,8 @@ class LogWriter final : public Mailbox {
   bool has_changes_ = false;       // that chunk has more than copies and expiry
   uint32_t skipped_before_ = 0;    // for the name of the newest file
   uint32_t last_needed_ = 0;       // the newest file with changes, or with the end of a compaction
+  uint32_t first_unfinished_ = 0;  // while the log is not whole: no file from here on counts
+  uint64_t checks_space_at_ = 0;   // position
   uint64_t chunk_begin_ = 0;       // the file offset of the first pending chunk
   uint64_t written_ = 0;           // position
   uint64_t changed_ = 0;           // position, as in LogEnd

@@ -1,5 +1,6 @@
 // The log's thread on a disk that is full or broken.
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <utility>
 
@@ -13,7 +14,27 @@ namespace cobnut::aof {
 namespace {
 
 constexpr int64_t kLookEveryMs = 100;  // at the free space
-constexpr uint64_t kNoneBelow = 4;     // all writes are refused below this part of min-free-disk
+// It looks sooner when this part of the free space above the reserve, or else of all, is written.
+constexpr uint64_t kLookAfterPart = 16;
+constexpr uint64_t kLookAfterBytesMin = 16 << 10;
+
+const char* describe_allowed(DiskUse allowed) {
+  switch (allowed) {
+    case DiskUse::kGrow:
+      return "commands that write are served again";
+    case DiskUse::kChange:
+      return "commands that need space are refused";
+    case DiskUse::kPop:
+      return "writes are refused unless they remove keys or elements";
+    case DiskUse::kDelete:
+      return "writes are refused unless they delete keys or trim them";
+    case DiskUse::kFlush:
+      return "writes are refused, except FLUSHALL and FLUSHDB";
+    case DiskUse::kNothing:
+      break;
+  }
+  return "all commands that write are refused";
+}
 
 }  // namespace
 
@@ -31,7 +52,8 @@ void LogWriter::disk_is_full() {
                "the disk is full: the last changes wait in memory, and commands that write are "
                "refused until there is room directory=%s",
                directory_->path().c_str());
-  space_checked_ms_ = monotonic_clock_ms() - kLookEveryMs;
+  disk_.release_ballast();
+  checks_space_at_ = 0;
   check_free_space();  // first, so that no further write is acknowledged
   publish_written(written_);
 }
@@ -39,44 +61,74 @@ void LogWriter::disk_is_full() {
 // Nothing waits any more. The next write tells whether that is so.
 void LogWriter::disk_has_room() {
   disk_full_ = false;
+  checks_space_at_ = 0;
   publish_written(written_);
   server_.aof.write_ok.store(!server_.aof.failed.load());
   log::info("aof", "the disk has room again: AOF writes have resumed");
 }
 
 void LogWriter::check_free_space() {
-  const int64_t now_ms = monotonic_clock_ms();
-  if (now_ms - space_checked_ms_ < kLookEveryMs || !server_.aof.on.load()) return;
-  space_checked_ms_ = now_ms;
-  const uint64_t least = free_least_.load();
-  const uint64_t free = least == 0 ? UINT64_MAX : directory_->free_bytes();
-  const Space space = disk_full_ || free < least / kNoneBelow ? Space::kNone
-                      : free < least                          ? Space::kLow
-                                                              : Space::kEnough;
-  if (space != space_.exchange(space) && !server_.aof.failed.load()) {
-    const char* const what = space == Space::kEnough ? "commands that write are served again"
-                             : space == Space::kLow  ? "commands that need space are refused"
-                                                     : "all commands that write are refused";
-    log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
-                 directory_->path().c_str(),
-                 static_cast<unsigned long long>(directory_->free_bytes() >> 20),
-                 static_cast<unsigned long long>(least >> 20), what);
-  }
-  server_.write_guards.set(WriteGuard::kLog, space != Space::kEnough || server_.aof.failed.load());
+  const bool is_due =
+      monotonic_clock_ms() - space_checked_ms_ >= kLookEveryMs || written_ >= checks_space_at_;
+  if (!is_due || !server_.aof.on.load()) return;
+  // A disk that refuses writes may still report free space. It gets no ballast meanwhile.
+  const uint64_t log_bytes = server_.aof.bytes.load();
+  judge_disk(disk_full_ ? disk_.read(log_bytes) : disk_.adjust(log_bytes));
 }
 
-std::string LogWriter::refusal(uint64_t flags) const {
+void LogWriter::judge_disk(const DiskReading& disk) {
+  space_checked_ms_ = monotonic_clock_ms();
+  const uint64_t left = disk.is_low() ? disk.free : disk.free - disk.reserve();
+  checks_space_at_ = written_ + std::max(left / kLookAfterPart, kLookAfterBytesMin);
+  DiskUse allowed = disk_full_ ? DiskUse::kNothing : disk.allowed();
+  if (reclaims_.load() && allowed_.load() != DiskUse::kGrow && disk.free < 2 * disk.reserve())
+    allowed = std::min(allowed, DiskUse::kChange);
+  if (allowed != allowed_.exchange(allowed) && !server_.aof.failed.load()) {
+    log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
+                 directory_->path().c_str(), static_cast<unsigned long long>(disk.free >> 20),
+                 static_cast<unsigned long long>(disk.min_free >> 20), describe_allowed(allowed));
+  }
+  server_.write_guards.set(WriteGuard::kLog,
+                           allowed != DiskUse::kGrow || server_.aof.failed.load());
+}
+
+std::string LogWriter::refusal(DiskUse use) const {
   if (server_.aof.failed.load()) {
     const MutexLock guard(mutex_);
     return "MISCONF Errors writing to the data log: " + failure_reason_ +
            ". Commands that write are refused until all keys are on disk again.";
   }
-  const Space space = space_.load();
-  if (space == Space::kNone || (space == Space::kLow && (flags & kDenyOom))) {
-    return "MISCONF The disk of the data log is full. Commands that write are refused until it has "
-           "as much room as min-free-disk says.";
-  }
-  return {};
+  const DiskUse allowed = allowed_.load();
+  if (use <= allowed) return {};
+  const std::string full =
+      "MISCONF The disk of the data log is full. Commands that write are refused until it has as "
+      "much room as min-free-disk says.";
+  if (allowed >= DiskUse::kDelete) return full + " Delete keys, or add space.";
+  return full + (allowed == DiskUse::kFlush ? " Add space, or flush a database." : "");
+}
+
+void LogWriter::give_up_copies() {
+  ask([this] {
+    if (is_off_) return;
+    if (!is_whole()) return restart_unfinished_log();
+    // The next attempt first deletes the copies (W5).
+    if (server_.aof.failed.load() && file_ != nullptr) disk_failed("copy all keys", ENOSPC);
+  });
+}
+
+// No start reads a log that does not hold all keys yet. So it can lose all its files and frames.
+void LogWriter::restart_unfinished_log() {
+  invalidate_compactions();
+  drop_waiting();
+  if (file_ != nullptr) closed_.push_back(std::move(file_));
+  std::erase_if(closed_, [](const auto& file) { return file->is_named(); });
+  drop_provisional_files(0);
+  write_error_ = {};
+  last_needed_ = first_unfinished_ - 1;
+  drop_copies();
+  last_needed_ = next_.number;
+  next_file(0);
+  tell_loops();
 }
 
 // ---- a broken disk (W5)
@@ -157,7 +209,7 @@ int LogWriter::name_files_after_failure() {
   return 0;
 }
 
-// Deletes those with a higher number. REQUIRES: the disk has failed.
+// Deletes those with a higher number. REQUIRES: `closed_` has only provisional files.
 void LogWriter::drop_provisional_files(uint32_t after) {
   for (; !closed_.empty() && closed_.back()->header().number > after; closed_.pop_back()) {
     next_.number = closed_.back()->header().number;

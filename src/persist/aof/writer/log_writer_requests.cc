@@ -106,6 +106,9 @@ int LogWriter::begin_log(Beginning& beginning) {
     error = ETIMEDOUT;
   }
   if (error == 0) {
+    if (moves || is_whole()) first_unfinished_ = file_->header().number;
+    disk_.open(directory_->descriptor());
+    checks_space_at_ = 0;
     is_whole_.store((next_.flags & FileHeader::kBesideData) == 0);
     is_off_ = false;
     publish_written(written_);
@@ -145,6 +148,7 @@ void LogWriter::end_log(const std::string& dump) {
   is_off_ = true;
   drop_waiting();
   disk_full_ = false;
+  disk_.close();
   server_.aof.failed.store(false);
   server_.write_guards.set(WriteGuard::kLog, false);
   // A log that never held everything does not count. So a mark that is there speaks of the log

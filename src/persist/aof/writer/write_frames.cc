@@ -101,6 +101,7 @@ bool LogWriter::write_frames() {
   if (worked) {
     worked_ms_ = monotonic_clock_ms();
     publish_sizes();
+    if (written_ >= checks_space_at_) check_free_space();  // before these writes are acknowledged
   }
   // The reader does not get what was appended before it was attached.
   publish_written(pending_.empty() ? std::max(written_, appended) : written_);

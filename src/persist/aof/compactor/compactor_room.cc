@@ -1,0 +1,199 @@
+// The compactor on a disk that is short of space (G8 to G10 in compactor.h).
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "persist/aof/compactor/compactor.h"
+#include "persist/aof/files/log_backup.h"
+
+namespace cobnut::aof {
+namespace {
+
+constexpr uint64_t kGainBytesMin = 64 << 10;   // less is not worth two walks and their new files
+constexpr uint64_t kOverheadBytes = 32 << 10;  // the blocks of a compaction's new files
+constexpr uint64_t kMarksRecordBytes = 48;     // without its bits
+constexpr int kReclaimRoundsMax = 32;          // the room grows with each round
+constexpr int64_t kSetbackPauseMsMax = 60'000;
+constexpr int64_t kSetbackPatienceMs = 10'000;  // then any change is reason enough to try again
+
+uint64_t above(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, limit); }
+
+// An eighth more covers the error of an estimate.
+uint64_t room_needed_for(uint64_t copies) { return copies + copies / 8 + kOverheadBytes; }
+
+}  // namespace
+
+// ---- how much a compaction may write
+
+// The last compaction has measured the ratio. It holds while the data are of a similar size.
+uint64_t Compactor::estimate_living() const {
+  constexpr uint64_t kRecordBeyondEntry = 8;  // bytes
+  const Sums::Logged now = server_.sums.logged(*server_.maps.table());
+  const uint64_t base = server_.aof.base_entry_bytes.load();
+  if (base == 0 || now.bytes / 2 > base || base / 2 > now.bytes)
+    return now.bytes + now.keys * kRecordBeyondEntry;
+  const double growth = static_cast<double>(now.bytes) / static_cast<double>(base);
+  return static_cast<uint64_t>(growth * static_cast<double>(server_.aof.base_bytes.load()));
+}
+
+// G8. `reserves`: the disk counts as low with less than so many reserves free.
+void Compactor::decide_on_reserve(uint64_t reserves) {
+  const DiskReading disk = writer_.read_disk();
+  is_disk_low_ = disk.free < reserves * disk.reserve();
+  began_entry_bytes_ = entry_bytes(server_);
+  kept_free_ = std::min(disk.floor() * 3 / 2, disk.free / 2);
+}
+
+uint64_t Compactor::room() const {
+  const uint64_t waiting = writer_.waiting();  // first, so that no byte is missed
+  const DiskReading disk = writer_.read_disk();
+  const bool uses_reserve = is_disk_low_ || is_awaited_.load() || server_.aof.failed.load();
+  return above(disk.free, waiting + (uses_reserve ? kept_free_ : disk.reserve()));
+}
+
+bool Compactor::has_room_for(uint64_t copies) {
+  needed_ = room_needed_for(copies);
+  return room() >= needed_;
+}
+
+// Chooses as many files as the room allows. REQUIRES: `seen` is a survey.
+Compactor::RoomPlan Compactor::plan_for_room(const Survey& seen, bool reclaims) {
+  const Inventory files = writer_.inventory();
+  std::vector<OlderFile> older = older_files(seen, files, seen.serial);
+  const uint64_t keys = server_.sums.sizes().keys;
+  const uint64_t marks_records = std::min<uint64_t>(older.size() * server_.shards.size(), keys);
+  RoomPlan plan{.copies = seen.unplaced + marks_records * kMarksRecordBytes + keys / 2};
+
+  std::erase_if(older, [&](const OlderFile& file) {
+    return is_shared_file(files.directory + "/" + file_name(file.name.number, file.name.kind));
+  });
+  const uint64_t garbage = above(files.bytes(), seen.living);
+  const uint64_t tolerated = reclaims ? seen.living / 16 : room_for_garbage(seen.living);
+  uint64_t excess = above(garbage, tolerated);
+  if (is_disk_low_) {
+    const DiskReading disk = writer_.read_disk();
+    excess = std::max(excess, above(2 * disk.reserve(), disk.free));
+  }
+  const uint64_t copies_max = above(room(), kOverheadBytes) / 9 * 8;  // as room_needed_for()
+  plan.chosen = choose_files(older, excess, stream_.file_bytes(), above(copies_max, plan.copies));
+  uint64_t freed = 0;
+  for (const OlderFile& file : older) {
+    if (file.living != 0 && !plan.chosen.contains(file.name)) continue;
+    freed += file.bytes;
+    plan.copies += file.cost;
+  }
+
+  const uint64_t gain_min = std::max(kGainBytesMin, is_disk_low_ ? 0 : seen.living / 32);
+  const bool pays = !reclaims || above(freed, plan.copies) >= gain_min;
+  if (pays && has_room_for(plan.copies)) return plan;
+  needed_ = room_needed_for(pays ? plan.copies : plan.copies + stream_.file_bytes());
+  const bool has_garbage = garbage > tolerated + kGainBytesMin;
+  plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;
+  return plan;
+}
+
+// ---- getting space back
+
+// G9. Each round frees more than it copies, so the next one has more room.
+Compactor::Outcome Compactor::reclaim() {
+  const bool was_low = writer_.read_disk().is_low();
+  writer_.set_reclaiming(was_low);
+  Outcome outcome = Outcome::kEnded;
+  bool has_freed = false;
+  for (int round = 0; round < kReclaimRoundsMax && outcome == Outcome::kEnded; round++) {
+    decide_on_reserve(was_low && (round == 0 || is_disk_low_) ? 2 : 1);
+    const uint64_t before = server_.aof.bytes.load();
+    outcome = generational_compaction(true);
+    has_freed |= outcome == Outcome::kEnded;
+    if (server_.aof.bytes.load() >= before) break;
+  }
+  writer_.set_reclaiming(false);
+  const bool is_enough = outcome == Outcome::kNothingToFree ||
+                         (outcome == Outcome::kNoRoom && !writer_.read_disk().is_low());
+  return has_freed && is_enough ? Outcome::kEnded : outcome;
+}
+
+// G10
+void Compactor::give_space_back(Outcome outcome) {
+  if (!writer_.is_whole()) return writer_.give_up_copies();
+  if (outcome != Outcome::kOutOfRoom) return;
+  if (!trusts_locations()) return writer_.give_up_copies();
+  if (reclaim() == Outcome::kAborted) trusted_incarnation_.store(kNoIncarnation);
+}
+
+// ---- the next attempt
+
+void Compactor::note_shortage(bool was_asked) {
+  shortages_.fetch_add(1);
+  // Only a full compaction can give the log the keys of these maps.
+  if (!server_.maps.table()->refilled().empty()) trusted_incarnation_.store(kNoIncarnation);
+  if (const std::optional<Setback> last = setback(); last && last->has_failed && !was_asked) return;
+  const DiskReading disk = writer_.read_disk();
+  log::warning("aof",
+               "the compaction is given up, since the disk lacks room for it; delete keys, add "
+               "space or lower min-free-disk needed=%llu free=%llu reserve=%llu",
+               static_cast<unsigned long long>(needed_), static_cast<unsigned long long>(disk.free),
+               static_cast<unsigned long long>(disk.reserve()));
+}
+
+void Compactor::note_setback(Outcome outcome, bool was_asked, int64_t took_ms) {
+  const DiskReading disk = writer_.read_disk();
+  const bool has_failed = lacks_room(outcome);
+  if (has_failed && was_asked && trusts_locations()) return;  // nothing needs another attempt
+  std::optional<Setback> next;
+  if (has_failed || (disk.is_low() && outcome != Outcome::kAborted)) {
+    next = Setback{.has_failed = has_failed,
+                   .was_low = disk.is_low() && is_disk_low_,
+                   .until_ms = monotonic_clock_ms() + std::min(4 * took_ms, kSetbackPauseMsMax),
+                   .free = disk.free,
+                   .entry_bytes = began_entry_bytes_,
+                   .changes = changes()};
+  }
+  const MutexLock lock(mutex_);
+  setback_ = next;
+}
+
+std::optional<Compactor::Setback> Compactor::setback() const {
+  const MutexLock lock(mutex_);
+  return setback_;
+}
+
+// An attempt walks over all keys and begins a file. So it waits until it has a better chance.
+bool Compactor::is_over(const Setback& setback, const DiskReading& disk) const {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms < setback.until_ms) return false;
+  if (disk.is_low() != setback.was_low) return true;
+  if (disk.free >= setback.free + std::max(setback.free / 8, kGainBytesMin)) return true;
+  const uint64_t step = std::min(setback.entry_bytes / 16, disk.reserve() / 8);
+  if (entry_bytes(server_) + step < setback.entry_bytes) return true;
+  // Somebody may have deleted a backup, which frees no space by itself.
+  if (setback.has_failed && now_ms >= setback.until_ms + kSetbackPauseMsMax)
+    return disk.allowed() >= (changes() == setback.changes ? DiskUse::kChange : DiskUse::kPop);
+  return now_ms >= setback.until_ms + kSetbackPatienceMs && changes() != setback.changes &&
+         disk.allowed() >= DiskUse::kPop;
+}
+
+// Nothing: the disk has no say, and the growth of the log decides.
+std::optional<bool> Compactor::is_due_for_room() {
+  const DiskReading disk = writer_.last_disk_reading();
+  if (const std::optional<Setback> last = setback()) {
+    if (!is_over(*last, disk)) return false;
+    if (last->has_failed) return true;
+    const MutexLock lock(mutex_);
+    setback_.reset();
+  }
+  if (disk.is_low()) return server_.aof.bytes.load() > kGainBytesMin;
+  return std::nullopt;
+}
+
+// Whether the log has garbage, and will soon leave no room to copy its live data.
+bool Compactor::is_last_chance() const {
+  const DiskReading disk = writer_.last_disk_reading();
+  const uint64_t bytes = server_.aof.bytes.load(), spare = above(disk.free, disk.reserve());
+  if (spare >= bytes * 3 / 2) return false;
+  const uint64_t living = estimate_living();
+  return spare < living * 3 / 2 && above(bytes, living) >= std::max(living / 4, kGainBytesMin);
+}
+
+}  // namespace cobnut::aof

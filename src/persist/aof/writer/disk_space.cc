@@ -1,0 +1,117 @@
+#include "persist/aof/writer/disk_space.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "base/disk_reserve.h"
+#include "persist/aof/files/log_files.h"
+
+namespace cobnut::aof {
+namespace {
+
+constexpr uint64_t kBallastBytesMax = 2 << 20;
+constexpr uint64_t kBallastPartOfDisk = 16;  // on a smaller disk
+constexpr uint64_t kStatBlockBytes = 512;
+
+}  // namespace
+
+uint64_t DiskReading::reserve() const { return std::max(min_free, 2 * ballast - held); }
+
+uint64_t DiskReading::floor() const {
+  return std::max(ballast / 2, std::min(min_free, log_bytes) / 8);
+}
+
+DiskUse DiskReading::allowed() const {
+  const uint64_t usable = free + held;
+  if (!is_low()) return DiskUse::kGrow;
+  if (free >= min_free / 4 && usable >= ballast * 3 / 2) return DiskUse::kChange;
+  if (usable >= floor()) return DiskUse::kPop;
+  return usable >= floor() / 2 ? DiskUse::kDelete : DiskUse::kFlush;
+}
+
+DiskSpace::~DiskSpace() {
+  if (file_ >= 0) ::close(file_);
+}
+
+// This descriptor does not share the directory's lock.
+void DiskSpace::open(int directory) {
+  const int file = openat(directory, kLockName, O_RDWR | O_CLOEXEC);
+  struct stat now {};
+  struct stat before {};
+  struct statvfs disk {};
+  const bool is_known = fstat(file, &now) == 0 && fstatvfs(file, &disk) == 0;
+  const MutexLock lock(file_mutex_);
+  if (file_ >= 0) {
+    const bool is_same =
+        fstat(file_, &before) == 0 && before.st_dev == now.st_dev && before.st_ino == now.st_ino;
+    if (!is_same) release();
+    ::close(file_);
+  }
+  file_ = file;
+  const uint64_t disk_bytes = is_known ? uint64_t{disk.f_blocks} * disk.f_frsize : 0;
+  ballast_ = std::min(kBallastBytesMax, disk_bytes / kBallastPartOfDisk);
+  is_held_ = ballast_ != 0 && static_cast<uint64_t>(now.st_blocks) * kStatBlockBytes >= ballast_;
+  can_allocate_ = ballast_ != 0;
+}
+
+void DiskSpace::close() {
+  const MutexLock lock(file_mutex_);
+  if (file_ < 0) return;
+  release();
+  ::close(std::exchange(file_, -1));
+}
+
+DiskReading DiskSpace::read(uint64_t log_bytes) {
+  const MutexLock lock(file_mutex_);
+  return read_file(log_bytes);
+}
+
+DiskReading DiskSpace::adjust(uint64_t log_bytes) {
+  const MutexLock lock(file_mutex_);
+  const DiskReading before = read_file(log_bytes);
+  // To take the ballast must not make the disk low.
+  const uint64_t needed = ballast_ + std::max(ballast_, before.min_free);
+  if (is_held_ && before.free < ballast_) {
+    release();
+  } else if (!is_held_ && can_allocate_ && file_ >= 0 && before.free >= needed) {
+    is_held_ = true;
+    if (fallocate(file_, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(ballast_)) != 0) {
+      can_allocate_ = is_full(errno) || errno == EINTR;
+      release();  // the part that it has got
+    }
+  } else {
+    return before;
+  }
+  return read_file(log_bytes);
+}
+
+bool DiskSpace::release_ballast() {
+  const MutexLock lock(file_mutex_);
+  return release();
+}
+
+bool DiskSpace::release() { return std::exchange(is_held_, false) && ftruncate(file_, 0) == 0; }
+
+DiskReading DiskSpace::read_file(uint64_t log_bytes) {
+  const DiskReading reading{.free = std::min(free_disk_of(file_), DiskReading::kUnknown),
+                            .min_free = std::min(min_free_.load(), DiskReading::kUnknown),
+                            .ballast = ballast_,
+                            .held = is_held_ ? ballast_ : 0,
+                            .log_bytes = log_bytes};
+  const MutexLock lock(last_mutex_);
+  last_ = reading;
+  return reading;
+}
+
+DiskReading DiskSpace::last() const {
+  const MutexLock lock(last_mutex_);
+  return last_;
+}
+
+}  // namespace cobnut::aof
