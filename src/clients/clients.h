@@ -80,6 +80,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // anybody writes, the client's loop reads before every command
   static constexpr uint8_t kKilled = 1, kRightsChanged = 2;  // server_state/users.h has the second
   static constexpr uint8_t kDismissed = 4;                   // server_state/client_dismissal.h
+  static constexpr uint8_t kInvalidated = 8;                 // tracking.h
   std::atomic<uint8_t> alerts{0};
 
   // Fixed. A connection to another server belongs to the replication thread, and has no loop.

@@ -140,7 +140,12 @@ class Session : public SessionState {
   // A command of it runs on its own: what is pushed now follows the reply, as the command may have
   // published it. REQUIRES: push_kept() is called when the reply is in `output`.
   void keep_pushes() { keeps_pushes_ = true; }
+  bool keeps_pushes() const { return keeps_pushes_; }
   void push_kept();
+  // Like push(), for bytes that may precede the reply of a command that runs on its own.
+  void push_before_reply(Bytes bytes) {
+    if (!closing) append(bytes);
+  }
 
   // The reply that the session waited for is in `output`. False: the session does not go on, and
   // may be destroyed already.

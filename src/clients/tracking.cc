@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <list>
 #include <utility>
 
 #include "acl/user.h"
@@ -52,6 +53,22 @@ void for_each_prefix(const Map& prefixes, Bytes name, F f) {
 
 // ---- messages
 
+// The invalidations that a client gets on its own connection, while they are in its loop's mailbox.
+// No mutex is taken after this one.
+struct Tracking::Pending {
+  static constexpr uint64_t kNoFence = UINT64_MAX;
+
+  void set_fence() {
+    const MutexLock guard(mutex);
+    fence = std::min(fence, posted);
+  }
+
+  Mutex mutex;
+  std::list<Invalidation*> unsent GUARDED_BY(mutex);  // in the order of the mailbox
+  uint64_t posted GUARDED_BY(mutex) = 0;              // numbers the messages
+  uint64_t fence GUARDED_BY(mutex) = kNoFence;  // the last number that may precede a deferred reply
+};
+
 // Keys that a client has to forget, on their way to the loop of who is told.
 class Tracking::Invalidation final : public Message {
  public:
@@ -60,6 +77,7 @@ class Tracking::Invalidation final : public Message {
       : tracking_(tracking),
         client_(to.info),
         told_(to.mode.redirect != nullptr ? to.mode.redirect : to.info),
+        pending_(told_ == client_ ? to.pending : nullptr),
         names_(std::move(names)),
         is_redirected_(to.mode.redirect != nullptr),
         apart_(apart),
@@ -67,29 +85,55 @@ class Tracking::Invalidation final : public Message {
     for (const std::string& name : names_) bytes_ += sizeof(std::string) + name.size();
     tracking_.channels_.posted(bytes_);
   }
-  Mailbox& loop() const { return *told_->loop; }
+
+  // REQUIRES: Tracking::mutex_ is held, so that Pending::unsent has the order of the mailbox.
+  void post() {
+    if (pending_ != nullptr) {
+      const MutexLock guard(pending_->mutex);
+      pending_->unsent.push_back(this);
+      number_ = ++pending_->posted;
+      client_->alerts.fetch_or(ClientInfo::kInvalidated);
+    }
+    told_->loop->post(this);
+  }
 
   void deliver() override {
     tracking_.channels_.delivered(bytes_);
-    Session* const session = told_->session;
-    if (session != nullptr) {
-      const size_t each = apart_ ? 1 : names_.size();
-      size_t at = 0;
-      do {
-        send(*session, std::span(names_).subspan(at, std::min(each, names_.size() - at)));
-        at += each;
-      } while (at < names_.size());
-    } else if (told_ != client_) {
-      tracking_.redirect_broke(client_);
+    if (!is_sent_) {
+      const bool precedes_reply = pending_ != nullptr && leave_pending();
+      if (told_->session != nullptr) {
+        send(*told_->session, precedes_reply);
+      } else if (told_ != client_) {
+        tracking_.redirect_broke(client_);
+      }
     }
     delete this;
   }
 
+  void send(Session& session, bool precedes_reply) {
+    is_sent_ = true;
+    const size_t each = apart_ ? 1 : names_.size();
+    size_t at = 0;
+    do {
+      const size_t count = std::min(each, names_.size() - at);
+      send_names(session, std::span(names_).subspan(at, count), precedes_reply);
+      at += each;
+    } while (at < names_.size());
+  }
+
  private:
-  void send(Session& session, std::span<const std::string> names) const {
+  // Returns true if the message may precede the reply of a deferred command.
+  bool leave_pending() {
+    const MutexLock guard(pending_->mutex);
+    ASSERT(pending_->unsent.front() == this);
+    pending_->unsent.pop_front();
+    return number_ <= pending_->fence;
+  }
+
+  void send_names(Session& session, std::span<const std::string> names, bool precedes_reply) const {
     const int resp = session.client.resp;
     if (resp == 2 && !(is_redirected_ && session.subscribed())) return;  // it can't be told
-    session.push(reply_text(resp, [&](Reply& reply) {
+    const std::string text = reply_text(resp, [&](Reply& reply) {
       if (resp == 2) {
         reply.array(3);
         reply.bulk("message");
@@ -101,14 +145,18 @@ class Tracking::Invalidation final : public Message {
       if (names.empty()) return reply.null();
       reply.array(names.size());
       for (const std::string& name : names) reply.bulk(name);
-    }));
+    });
+    precedes_reply ? session.push_before_reply(text) : session.push(text);
   }
 
   Tracking& tracking_;
   const std::shared_ptr<ClientInfo> client_, told_;
+  const std::shared_ptr<Pending> pending_;  // nullptr if another client is told
   const Names names_;
   const bool is_redirected_;  // true also if the client has named itself
   const bool apart_;
+  bool is_sent_ = false;
+  uint64_t number_ = 0;
   size_t bytes_;
 };
 
@@ -141,15 +189,48 @@ void Tracking::notify(uint64_t id, Names names, bool apart) {
   const auto found = tracked_.find(id);
   if (found == tracked_.end()) return;  // it has left, or is not tracked any more
   if (names.size() > kNamesMax) names.clear();
-  auto* const message = new Invalidation(*this, found->second, std::move(names), apart);
-  message->loop().post(message);
+  (new Invalidation(*this, found->second, std::move(names), apart))->post();
+}
+
+// ---- the order of invalidations and replies (J4)
+
+// Returns nullptr if the client is not tracked.
+std::shared_ptr<Tracking::Pending> Tracking::pending_of(const ClientInfo& client) {
+  if (!client.tracked.load(std::memory_order_relaxed)) return nullptr;
+  const MutexLock guard(mutex_);
+  const auto found = tracked_.find(client.id);
+  return found == tracked_.end() ? nullptr : found->second.pending;
+}
+
+void Tracking::send_pending(Session& session) {
+  session.info().alerts.fetch_and(static_cast<uint8_t>(~ClientInfo::kInvalidated));
+  const std::shared_ptr<Pending> pending = pending_of(session.info());
+  if (pending == nullptr) return;
+  std::list<Invalidation*> unsent;
+  {
+    const MutexLock guard(pending->mutex);
+    unsent.swap(pending->unsent);
+  }
+  for (Invalidation* message : unsent) message->send(session, true);
+}
+
+void Tracking::clear_fence(Session& session) {
+  const std::shared_ptr<Pending> pending = pending_of(session.info());
+  if (pending == nullptr) return;
+  const MutexLock guard(pending->mutex);
+  pending->fence = Pending::kNoFence;
+}
+
+void Tracking::set_fence(const ClientInfo& client) {
+  const std::shared_ptr<Pending> pending = pending_of(client);
+  if (pending != nullptr) pending->set_fence();
 }
 
 // ---- the session's loop
 
 void Tracking::prepare() {
   tables_ = std::vector<Table>(shards_.size());
-  change_listeners_.attach(*this);
+  change_listeners_.set_tracker(*this);
 }
 
 void Tracking::start(Session& session, TrackingMode mode) {
@@ -163,10 +244,11 @@ void Tracking::start(Session& session, TrackingMode mode) {
   const MutexLock guard(mutex_);
   if (tracked_.empty()) period_.fetch_add(1);
   for (const std::string& prefix : mode.prefixes) prefixes_[prefix].insert(id);
-  const bool comes =
-      tracked_.insert_or_assign(id, Tracked{session.info().shared_from_this(), std::move(mode)})
-          .second;
+  const auto [at, comes] = tracked_.try_emplace(id);
+  at->second.mode = std::move(mode);
   if (!comes) return;
+  at->second.info = session.info().shared_from_this();
+  at->second.pending = std::make_shared<Pending>();
   clients_.fetch_add(1);
   change_listeners_.listen();
   const MutexLock ids_guard(ids_mutex_);
@@ -204,9 +286,13 @@ void Tracking::notify_all(Session& session) {
   notify(session.client.id, {}, false);
 }
 
+// The caller holds no shard, so a deferred command may just have read what is invalidated.
 void Tracking::invalidate_all() {
   const MutexLock guard(mutex_);
-  for (const auto& [id, tracked] : tracked_) notify(id, {}, false);
+  for (const auto& [id, tracked] : tracked_) {
+    tracked.pending->set_fence();
+    notify(id, {}, false);
+  }
 }
 
 size_t Tracking::prefixes() {
@@ -295,7 +381,8 @@ void Tracking::on_changes(const Effects& effects) {
 // Notes the reads from the `next` one on that came before this change. Returns the next one then.
 size_t Tracking::note_reads(const Effects& effects, size_t next, size_t change) {
   const std::span<const Effects::Read> reads = effects.reads();
-  for (; next < reads.size() && reads[next].changes_before <= change; next++) {
+  const size_t place = effects.part_begin().changes + change;
+  for (; next < reads.size() && reads[next].changes_before <= place; next++) {
     const auto& [changes_before, id, key] = reads[next];
     Table& table = table_of(key);
     const MutexLock guard(table.mutex);

@@ -12,6 +12,17 @@
 //      in front of what these send from then on. So after a PING nothing old is left, unless more
 //      than Mailbox::kDeliverMax messages waited there.
 //  J3  Messages on their way count as those of Channels do (C3): above that limit writers wait.
+//  J4  A client is told of a change before a reply or a message shows it a later change of another
+//      client. Otherwise it would take a job from a queue, and read the job's data from its old
+//      copies. Each way has its own means:
+//        a batch        It ends before a tracked client whose requests would follow a write. Each
+//                       command first sends what is on its way to its client (send_pending()).
+//        a deferred     Only what is posted after the command has run waits for its reply
+//        command        (set_fence()).
+//        a blocked      Its reply is posted at its place among the changes (Effects::post_later()).
+//        client
+//        PUBLISH        In EXEC or a script, it first sends the invalidations so far
+//                       (Effects::invalidate_now()).
 //
 // Keys are known by name, whatever their database, as on Redis. A client that reads a key after a
 // change in the same batch is not told of that change.
@@ -76,6 +87,11 @@ class Tracking final : public ChangeListener {
   void stop(Session& session);                      // without tracking: nothing
   std::optional<TrackingMode> mode(const Session& session);
   void notify_all(Session& session);  // that all keys may have changed
+  // Sends the invalidations that have not left the mailbox yet. ClientInfo::kInvalidated says that
+  // there may be some. REQUIRES: the session waits for no reply, and its output is closed.
+  void send_pending(Session& session);
+  // A command of the session is deferred. Invalidations precede its reply until set_fence().
+  void clear_fence(Session& session);
 
   // -- who holds the shards of the keys
   void on_changes(const Effects& effects) override;
@@ -87,6 +103,9 @@ class Tracking final : public ChangeListener {
 
   // -- any thread
   void invalidate_all();  // tells each client that all keys may have changed
+  // From now on, invalidations may be about keys that the reply of the client's deferred command
+  // shows. So they follow it (J1). Only the first call after clear_fence() counts.
+  void set_fence(const ClientInfo& client);
   bool on() const { return clients() > 0; }
   size_t clients() const { return clients_.load(std::memory_order_relaxed); }
   size_t keys() const { return on() ? keys_.load(std::memory_order_relaxed) : 0; }
@@ -106,14 +125,17 @@ class Tracking final : public ChangeListener {
     // readers is left.
     uint64_t period GUARDED_BY(mutex) = 0;
   };
+  class Invalidation;
+  class News;
+  struct Pending;
   struct Tracked {
     std::shared_ptr<ClientInfo> info;
     TrackingMode mode;
+    std::shared_ptr<Pending> pending;
   };
   using Names = std::vector<std::string>;
-  class Invalidation;
-  class News;
 
+  std::shared_ptr<Pending> pending_of(const ClientInfo& client);
   Table& table_of(const Key& key);
   void drop_if_outdated(Table& table) NEEDS(table.mutex);
   size_t note_reads(const Effects& effects, size_t next, size_t change);

@@ -197,6 +197,10 @@ void Executor::run_gathered() {
 [[gnu::cold, gnu::noinline]] void Executor::heed_alerts(Session& session) {
   if (session.info().has_new_rights()) server_.users.review(session);
   if (session.info().is_killed() || session.info().is_dismissed()) session.closing = true;
+  if (session.info().alerts.load() & ClientInfo::kInvalidated) {
+    close_output();
+    server_.tracking.send_pending(session);
+  }
 }
 
 [[gnu::always_inline]] inline void Executor::run_one(const Request& request) {

@@ -155,8 +155,8 @@ class Executor final : private LoopWaker {
   Outcome run_into(const Request& request, Output& output);
   void run_with_modes(const Request& request, Bytes refused);
   void run_transaction(const Request& exec);
-  // Handles the alerts that other threads raise for the session: CLIENT KILL, or changed
-  // permissions.
+  // Handles the alerts that other threads raise for the session: CLIENT KILL, changed permissions,
+  // or invalidations.
   void heed_alerts(Session& session);
   // Returns true if the request, which has just run in the batch, may have changed a key that a
   // blocked client waits for.

@@ -13,6 +13,7 @@
 #include "executor/session_steps.h"
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
+#include "executor/waits/reply_gate.h"
 
 namespace cobnut {
 namespace {
@@ -33,6 +34,16 @@ size_t long_request_bytes(const Session& session) {
   return bytes + session.input.bytes() - session.input.unread().size();
 }
 
+// Invalidations leave at the end of their batch, so replies in that batch would overtake them (J4).
+[[gnu::noinline]] bool would_overtake_invalidations(const Session& session,
+                                                    std::span<const Request> batch) {
+  const auto may_write = [](const Request& request) {
+    return request.spec != nullptr && may_have_written(*request.spec);
+  };
+  return session.info().tracked.load(std::memory_order_relaxed) &&
+         std::ranges::any_of(batch, may_write);
+}
+
 }  // namespace
 
 // Adds the next commands of a session to the batch. False: the batch ends here, because the session
@@ -40,6 +51,10 @@ size_t long_request_bytes(const Session& session) {
 //
 // Inlined into run_turn(), it would grow too large for the compiler to inline the parser.
 [[gnu::noinline]] bool Executor::gather_session(Session& session) {
+  if (server_.tracking.on() && would_overtake_invalidations(session, {batch_, batch_size_})) {
+    home_.sessions.ready_first(session);
+    return false;
+  }
   if (server_.pauses.any() && server_.pauses.refuse_requests()) session.set_may_be_refused(true);
   DEBUG_ASSERT(batch_size_ + kBatchCommands <= kBatchCommandsMax);
   // Locking later and shared locks may both need to parse a request again, which is impossible with

@@ -71,10 +71,12 @@ bool serve_client(Server& server, const std::shared_ptr<KeyWait>& wait, size_t k
   Context cx{wait->spec, wait->client, keys, reply, server, nullptr};
   if (!wait->taker.has_some(cx, wait->owned_args.args(), key)) return false;
   if (wait->info->is_killed() || !wait->info->blocked.claim_registered(wait->block)) return false;
+  // As on Redis, the client hears of its own changes after the reply.
+  const Effects::Mark place = effects != nullptr ? effects->mark() : Effects::Mark();
   auto* const served = new ServedMessage(wait);
   served->take(server, {now_ms, nullptr, effects}, key);
   Mailbox& home = wait->home->mailbox;
-  effects != nullptr ? effects->post_later(home, served) : home.post(served);
+  effects != nullptr ? effects->post_later(home, served, place) : home.post(served);
   return true;
 }
 

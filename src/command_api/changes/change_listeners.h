@@ -42,6 +42,9 @@ class ChangeListeners {
     }
     if (records && indexer_ != nullptr) indexer_->on_changes(effects);
   }
+  void invalidate(const Effects& effects) const {
+    if (tracker_ != nullptr) tracker_->on_changes(effects);
+  }
 
   // REQUIRES: all shards are held, or no loop runs.
   void add(ChangeListener& listener) {
@@ -60,6 +63,10 @@ class ChangeListeners {
     indexer_ = indexer;
   }
 
+  // Client tracking gets its changes from invalidate(), before any other listener tells a client.
+  // It turns itself on and off like an attached listener. REQUIRES: as add().
+  void set_tracker(ChangeListener& tracker) { tracker_ = &tracker; }
+
   // Adds a listener that turns itself on and off with listen() and stop_listening(). It stays in
   // the list, and may get changes at any time.
   // REQUIRES: as add().
@@ -73,6 +80,7 @@ class ChangeListeners {
   std::vector<ChangeListener*> listeners_;
   std::atomic<size_t> active_count_{0};
   ChangeListener* indexer_ = nullptr;
+  ChangeListener* tracker_ = nullptr;
 };
 
 }  // namespace cobnut

@@ -105,9 +105,39 @@ AwaitedPositions Effects::finish_records() {
 
 void Effects::notify_clients() {
   if (listeners_ == nullptr) return;
-  for (const auto& [mailbox, message] : messages_) mailbox->post(message);
-  if (!changes_.empty() || !reads_.empty()) listeners_->on_changes(*this, false);
+  for (const auto& [mailbox, message, place] : messages_) {
+    notify_until(place);
+    mailbox->post(message);
+  }
+  notify_until(mark());
   clear();
+}
+
+void Effects::notify_until(Mark end) {
+  invalidate_until(end);
+  if (!begin_part(notified_, end)) return;
+  listeners_->on_changes(*this, false);
+  end_part();
+}
+
+void Effects::invalidate_until(Mark end) {
+  if (!begin_part(invalidated_, end)) return;
+  listeners_->invalidate(*this);
+  end_part();
+}
+
+// Limits changes() and reads() to those between the marks, and advances `done`. Returns false if
+// there are none.
+bool Effects::begin_part(Mark& done, Mark end) {
+  if (end.changes <= done.changes && end.reads <= done.reads) return false;
+  part_begin_ = std::exchange(done, end);
+  part_end_ = end;
+  return true;
+}
+
+void Effects::end_part() {
+  part_begin_ = {};
+  part_end_.reset();
 }
 
 void Effects::clear() {
@@ -124,6 +154,7 @@ void Effects::clear() {
   records_.clear();
   checkpoint_.clear();
   messages_.clear();
+  invalidated_ = notified_ = {};
   first_change_ = client_ = 0;
   keys_.release();
   if (changes_.capacity() > kKeptBytesMax / sizeof(Change)) changes_.shrink_to_fit();

@@ -109,12 +109,22 @@ class Effects final : public MutationListener {
     Key key;
   };
   std::span<const Moved> moved_in() const { return moved_in_; }
-  // Changes and reads are in the order in which they happened.
-  std::span<const Change> changes() const { return changes_; }
+  // A place in the sequence of changes and reads: how many of each come before it.
+  struct Mark {
+    size_t changes = 0, reads = 0;
+  };
+  // Changes and reads are in the order in which they happened. A listener without records may get
+  // them in several parts, and then sees only the part that starts at part_begin().
+  std::span<const Change> changes() const {
+    return std::span(changes_).first(part_end().changes).subspan(part_begin_.changes);
+  }
+  std::span<const Read> reads() const {  // for CLIENT TRACKING
+    return std::span(reads_).first(part_end().reads).subspan(part_begin_.reads);
+  }
+  Mark part_begin() const { return part_begin_; }
   std::span<const Change> changes_of_command() const {  // the running command's
     return std::span(changes_).subspan(first_change_);
   }
-  std::span<const Read> reads() const { return reads_; }        // for CLIENT TRACKING
   Bytes records() const { return records_.records(); }          // one after another
   Bytes checkpoint() const { return checkpoint_; }              // the last record, if it is one
   bool ignores_expiry() const { return ignores_expiry_; }       // see set_ignores_expiry()
@@ -150,8 +160,16 @@ class Effects final : public MutationListener {
   // finish() has two steps: the log gets the records, then clients are told of the changes.
   AwaitedPositions finish_records();
   void notify_clients();
-  // Delays a message that reveals changes until finish() has given them to the log.
-  void post_later(Mailbox& mailbox, Message* message) { messages_.emplace_back(&mailbox, message); }
+  Mark mark() const { return {changes_.size(), reads_.size()}; }
+  // Delays a message that reveals changes until finish() has given them to the log. Clients hear of
+  // the changes before `place` first, and of the others after the message (J4).
+  void post_later(Mailbox& mailbox, Message* message, Mark place) {
+    messages_.push_back({&mailbox, message, place});
+  }
+  void post_later(Mailbox& mailbox, Message* message) { post_later(mailbox, message, mark()); }
+  // Sends the invalidations of all changes so far, ahead of a message that cannot be delayed (J4).
+  // REQUIRES: no reply waits in post_later(), since it may show a key that has changed since (J1).
+  void invalidate_now() { invalidate_until(mark()); }
   Effects* if_begun() { return listeners_ != nullptr ? this : nullptr; }
 
   // -- for the executor
@@ -246,7 +264,17 @@ class Effects final : public MutationListener {
 
  private:
   using DbKey = std::pair<uint16_t, Bytes>;
+  struct DelayedMessage {
+    Mailbox* mailbox;
+    Message* message;
+    Mark place;
+  };
 
+  Mark part_end() const { return part_end_ ? *part_end_ : mark(); }
+  bool begin_part(Mark& done, Mark end);
+  void end_part();
+  void invalidate_until(Mark end);
+  void notify_until(Mark end);
   const Shard& first_shard() const;
   void take_settings(const Shard& shard);
   Key keep(const Key& key);
@@ -288,7 +316,10 @@ class Effects final : public MutationListener {
   [[no_unique_address]] ChangePermit permit_;
   std::vector<Shard*> attached_;
   std::vector<const Shard*> shared_;
-  std::vector<std::pair<Mailbox*, Message*>> messages_;
+  std::vector<DelayedMessage> messages_;
+  Mark invalidated_, notified_;  // how far client tracking has got, and the other listeners
+  Mark part_begin_;
+  std::optional<Mark> part_end_;  // set while a listener gets a part
 
   std::vector<Change> changes_;
   std::vector<Read> reads_;

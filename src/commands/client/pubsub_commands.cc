@@ -1,5 +1,6 @@
 // Publish and subscribe. clients/channels.h says who gets which message when.
 #include "command_api/arguments.h"
+#include "command_api/changes/effects.h"
 #include "commands/families.h"
 #include "executor/deferred/deferred_reply.h"
 #include "resp/reply_text.h"
@@ -91,6 +92,10 @@ void cmd_unsubscribe(Context& cx, Args args) {
 
 template <ChannelKind kKind>
 void cmd_publish(Context& cx, Args args) {
+  if (Effects* const effects = cx.keys.effects(); effects != nullptr && cx.server.tracking.on()) {
+    if (cx.client.info != nullptr) cx.server.tracking.set_fence(*cx.client.info);
+    effects->invalidate_now();
+  }
   cx.reply.integer(static_cast<int64_t>(cx.server.channels.publish(kKind, args[1], args[2])));
   if (cx.server.cluster.shows_slots())  // replicas get it over the bus
     return cx.server.cluster.cluster->publish(kKind == ChannelKind::kShardChannel, args[1],

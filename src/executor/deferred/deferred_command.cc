@@ -27,9 +27,11 @@ bool nobody_waits(std::span<Shard* const> shards) {
   return std::ranges::all_of(shards, [](const Shard* shard) { return shard->waits.empty(); });
 }
 
-void await_reply(const Request& request) {
+void await_reply(Server& server, const Request& request) {
   Session& session = *request.session;
   session.defer_reply();
+  // In a pipeline of write-throughs, the fence of the first one stays.
+  if (!session.keeps_pushes()) server.tracking.clear_fence(session);
   session.keep_pushes();
   note_command(session, request.spec);
 }
@@ -77,7 +79,7 @@ void DeferredCommands::send(const Request& request, RequestWait wait) {
     return scripts_.run_soon();
   }
   const std::span<Shard* const> shards = wanted_.of(request);
-  await_reply(request);
+  await_reply(home_.server, request);
   if (shards.size() == 1 && !(request.spec->flags & kAtHome)) {
     home_.counters.commands_queued.add();
     shards[0]->lock.push(new SingleShardCommand(*this, request, *shards[0], std::move(wait)),
@@ -89,12 +91,12 @@ void DeferredCommands::send(const Request& request, RequestWait wait) {
 }
 
 void DeferredCommands::queue_script(const Request& request, RequestWait wait) {
-  await_reply(request);
+  await_reply(home_.server, request);
   scripts_.add(new MultiShardCommand(*this, request, wanted_.of(request), std::move(wait)));
 }
 
 void DeferredCommands::park(const Request& request, RequestWait wait) {
-  await_reply(request);
+  await_reply(home_.server, request);
   Signal& signal = *wait.signals.back();
   (new DeferredCommand(*this, request, std::move(wait)))->park(signal);
 }
@@ -212,6 +214,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   output_.close();
   for (Shard* shard : shards.all()) shard->publish_memory();
   Effects& effects = shards.effects();
+  if (!must_wait_) server.tracking.set_fence(*client.info);
   AwaitedPositions needs = effects.finish_records();
   needs.raise(needs_of_write(*spec_, server));
   log_needs_.raise(needs, effects.take_awaits(request));

@@ -2,9 +2,10 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import clients, clock, data, near_caches, resting, totals, tracking
+from . import clients, clock, data, invalidation_order, near_caches, resting, totals, tracking
 
-SUITE = Suite(__doc__, tests_in(data, clients, clock, resting, totals, tracking, near_caches), jobs=2)
+SCENARIOS = tests_in(data, clients, clock, resting, totals, tracking, near_caches, invalidation_order)
+SUITE = Suite(__doc__, SCENARIOS, jobs=2)
 
 
 def main() -> int:

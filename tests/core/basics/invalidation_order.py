@@ -1,0 +1,130 @@
+"""A client hears that its copy is old before a reply or a message shows it a later change."""
+from typing import Any
+
+from tests.harness import Client, Fixture, Server, resp, until
+from tests.harness.marks import sanitized
+from tests.harness.requests import lines
+
+from .tracking import tracking_client
+
+THREADS = (1, 2)
+INVALIDATION = [b"invalidate", [b"k"]]
+HOLD = "redis.call('PUBLISH', 'holds', '') while redis.call('PUBLISH', 'release', '') == 0 do end "
+
+
+def block(server: Server, client: Client, line: str) -> None:
+    client.send_requests(lines(line))
+    until("the client waits", lambda: server.info("clients")["blocked_clients"] == "1")
+
+
+def two_next(client: Client) -> list[Any]:
+    return [client.read(), client.read()]
+
+
+@sanitized
+def test_invalidation_before_wake(fixture: Fixture) -> None:
+    """a blocked client hears of earlier writes before it gets its job"""
+    jobs = [("BLPOP q 0", "LPUSH q job"), ("BZPOPMIN z 0", "ZADD z 1 job"),
+            ("XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "XADD s * job 1")]
+    for threads in THREADS:
+        with fixture.running(["--threads", threads]) as server:
+            writer = fixture.connect(server)
+            writer.ok("XGROUP CREATE s g $ MKSTREAM")
+            for options in ((), ("BCAST", "PREFIX", "k")):
+                with tracking_client(fixture, server, *options) as worker:
+                    for wait, push in jobs:
+                        for writes in (f"SET k new; {push}", f"MULTI; SET k new; {push}; EXEC"):
+                            worker.call("GET", "k")
+                            block(server, worker, wait)
+                            writer.call_all(lines(writes))
+                            first, second = two_next(worker)
+                            assert first == INVALIDATION and not isinstance(second, resp.Push), (writes, first, second)
+
+
+def test_event_before_wake(fixture: Fixture) -> None:
+    """a blocked client gets the keyspace notification of an earlier write first, and its invalidation before that"""
+    with fixture.running(["--notify-keyspace-events", "K$"]) as server:
+        worker = tracking_client(fixture, server)
+        worker.call_all(lines("SUBSCRIBE __keyspace@0__:k; GET k"))
+        block(server, worker, "BLPOP q 0")
+        fixture.connect(server).call_all(lines("SET k new; LPUSH q job"))
+        assert [*two_next(worker), worker.read()] == [INVALIDATION, [b"message", b"__keyspace@0__:k", b"set"],
+                                                      [b"q", b"job"]]
+
+
+def test_wake_before_later_invalidation(fixture: Fixture) -> None:
+    """a woken client hears of its own change, and of later ones, after its reply"""
+    with fixture.running() as server:
+        worker, writer = tracking_client(fixture, server), fixture.connect(server)
+        worker.call("LLEN", "k")
+        block(server, worker, "BLMOVE q k LEFT LEFT 0")
+        writer.call("LPUSH", "q", "job")
+        assert two_next(worker) == [b"job", INVALIDATION]
+        writer.call("DEL", "k")
+        block(server, worker, "XREAD BLOCK 0 STREAMS k $")
+        writer.call_all(lines("XADD k 1 job 1; DEL k"))
+        assert worker.read() == INVALIDATION  # It has read the stream when it began to wait.
+        assert two_next(worker) == [[(b"k", [[b"1-0", [b"job", b"1"]]])], INVALIDATION]
+
+
+@sanitized
+def test_invalidation_before_message(fixture: Fixture) -> None:
+    """a subscriber hears of a write before the message that the same transaction or script publishes"""
+    script = "redis.call('SET', KEYS[1], 'new') redis.call('PUBLISH', 'jobs', 'job') return redis.call('GET', 'k')"
+    message = [b"message", b"jobs", b"job"]
+    for threads in THREADS:
+        with fixture.running(["--threads", threads]) as server:
+            worker, writer = tracking_client(fixture, server), fixture.connect(server)
+            worker.call("SUBSCRIBE", "jobs")
+            for writes in (lines("MULTI; SET k new; PUBLISH jobs job; EXEC"), [("EVAL", script, 1, "k")]):
+                worker.call("GET", "k")
+                writer.call_all(writes)
+                assert two_next(worker) == [INVALIDATION, message], writes
+            # The reply of its own script may show the old value, so it comes first.
+            assert worker.call("EVAL", "redis.call('GET', 'k') " + script, 1, "k") == b"new"
+            assert two_next(worker) == [INVALIDATION, message]
+
+
+@sanitized
+def test_invalidation_before_polled_job(fixture: Fixture) -> None:
+    """a client that polls hears of earlier writes before it gets its job"""
+    polls = 20
+    for threads in THREADS:
+        with fixture.running(["--threads", threads]) as server:
+            worker, writer = tracking_client(fixture, server), fixture.connect(server)
+            for _ in range(100):
+                worker.call("GET", "k")
+                server.pause()  # So the requests of both clients arrive together.
+                writer.send_requests(lines("SET k new; LPUSH q job"))
+                worker.send_requests([("LPOP", "q")] * polls)
+                server.resume()
+                received = [worker.read() for _ in range(polls + 1)]
+                two_next(writer)
+                if b"job" in received:
+                    assert received.index(INVALIDATION) < received.index(b"job"), received
+                else:
+                    writer.call("DEL", "q")
+
+
+@sanitized
+def test_invalidation_before_deferred_reply(fixture: Fixture) -> None:
+    """a command that has waited for a script's lock stripes is answered after the script's invalidations"""
+    script = HOLD + "redis.call('SET', KEYS[1], 'new') redis.call('LPUSH', KEYS[2], 'job')"
+    polls = [("LPOP", "q"), ("BLPOP", "q", 0), ("EVAL", "return redis.call('LPOP', KEYS[1])", 1, "q")]
+    for threads in THREADS:
+        with fixture.running(["--threads", threads, "--busy-reply-threshold", 1_000_000]) as server:
+            worker, writer = tracking_client(fixture, server), fixture.connect(server)
+            line = f"CLIENT LIST ID {worker.call('CLIENT', 'ID')}"
+            for poll in polls:
+                worker.call("GET", "k")
+                with server.connect() as listener, server.connect() as admin:
+                    until("nobody releases", lambda: admin.call("PUBSUB", "NUMSUB", "release")[1] == 0)
+                    listener.call("SUBSCRIBE", "holds")
+                    writer.send_requests([("EVAL", script, 2, "k", "q")])
+                    listener.read()
+                    worker.send_requests([poll])
+                    until("the command waits", lambda: f" cmd={str(poll[0]).lower()} " in admin.text(line))
+                    listener.call("SUBSCRIBE", "release")
+                    assert writer.read() is None
+                first, second = two_next(worker)
+                assert first == INVALIDATION and second in (b"job", [b"q", b"job"]), (poll, first, second)
