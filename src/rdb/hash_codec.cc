@@ -166,7 +166,9 @@ bool take_pack(Reader& in, const HashLimits& limits, Loaded& loaded) {
   if (ahead.failed() || !listpack::valid(pack)) return false;
   const View view(pack);
   const size_t texts = view.count();
-  if (texts == 0 || texts % 2 != 0 || !limits.may_pack(false, texts / 2, pack.size())) return false;
+  // The digits of an integer take more bytes than it has in the listpack.
+  const HashSize size_max{.fields = texts / 2, .value_bytes = pack.size() + texts * kIntTextMax};
+  if (texts == 0 || texts % 2 != 0 || !limits.may_pack(false, size_max)) return false;
   HashPacker packer(loaded.keyspace.layouts(), texts / 2);
   for (size_t at = view.first(), end = view.end(); at != end;) {
     const Value name = view.read(&at);

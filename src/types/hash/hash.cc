@@ -21,6 +21,17 @@ MemberTable* new_table_of(const PackedHash& hash, CollectionHeap& heap) {
   return table;
 }
 
+HashSize HashSize::of(const PackedHash& hash) {
+  HashSize size;
+  for (FieldCursor cursor = hash.fields(); cursor.left > 0;) {
+    const PackedField field = cursor.next();
+    char name_digits[kIntTextMax], value_digits[kIntTextMax];
+    size.add(name_of(field, hash.layout()).text(name_digits),
+             packed_text::read(field.value).text(value_digits));
+  }
+  return size;
+}
+
 // -- HashView
 
 size_t HashView::living() const {
@@ -112,19 +123,19 @@ bool HashEdit::promote() {
 std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> pairs, Event event,
                                               size_t* added) {
   DEBUG_ASSERT(!there() && pairs.size() % 2 == 0);
-  size_t bytes = 0, longest = 0;
-  for (const Bytes word : pairs) {
-    bytes += word.size();
-    longest = std::max(longest, word.size());
+  HashSize size;
+  size_t longest = 0;
+  for (size_t i = 0; i < pairs.size(); i += 2) {
+    size.add(pairs[i], pairs[i + 1]);
+    longest = std::max({longest, pairs[i].size(), pairs[i + 1].size()});
   }
   const bool is_hashtable = longest > limits_.text_bytes;
-  const size_t fields = pairs.size() / 2;
-  if (!limits_.may_pack(is_hashtable, fields, bytes)) return create_table(pairs, event, added);
-  HashPacker packer(keyspace_.layouts(), fields);
+  if (!limits_.may_pack(is_hashtable, size)) return create_table(pairs, event, added);
+  HashPacker packer(keyspace_.layouts(), size.fields);
   for (size_t i = 0; i < pairs.size(); i += 2)
     packer.add({.bytes = pairs[i]}, HashText::parse(pairs[i + 1]));
   if (!packer.choose_layout(key_.position)) return std::nullopt;
-  *added = fields;
+  *added = size.fields;
   const WriteResult written =
       keyspace_.put(db_, key_, found_, hash_value(packer.pack(is_hashtable)), kNoExpiry, event);
   return written == WriteResult::kOk ? Set::kAdded : Set::kNoMemory;
@@ -166,8 +177,7 @@ HashEdit::Set HashEdit::set_in_table(Bytes field, Bytes value, int64_t deadline_
 
 bool HashEdit::set_deadline(Bytes field, int64_t deadline_ms) {
   if (table_ == nullptr) {
-    const size_t fields = PackedHashHeader::at(blob_.data()).fields;
-    if (deadline_ms == kNoDeadline || limits_.may_pack(true, fields, blob_.size()))
+    if (deadline_ms == kNoDeadline || may_have_deadline())
       return set_packed_deadline(field, deadline_ms);
     if (!promote()) return false;
   }

@@ -104,6 +104,19 @@ class HashView {
   int64_t now_ms_;
 };
 
+// The size of a hash, by which its encoding is chosen. It counts the texts as clients see them. The
+// packed bytes would not do, because they depend on the layouts that the process has learned.
+struct HashSize {
+  size_t fields = 0, name_bytes = 0, value_bytes = 0;
+
+  static HashSize of(const PackedHash& hash);  // takes O(n)
+  void add(Bytes name, Bytes value) {
+    fields++;
+    name_bytes += name.size();
+    value_bytes += value.size();
+  }
+};
+
 // Redis turns a listpack into a hashtable above these limits, and OBJECT ENCODING says the same
 // here. But a small hash stays packed if it is a "hashtable" only for a long text or a field's TTL.
 struct HashLimits {
@@ -113,13 +126,17 @@ struct HashLimits {
   bool makes_hashtable(Bytes field, Bytes value, int64_t deadline_ms) const {
     return field.size() > text_bytes || value.size() > text_bytes || deadline_ms != kNoDeadline;
   }
-  bool may_pack(bool is_hashtable, size_t field_count, size_t bytes) const {
+  bool may_pack(bool is_hashtable, const HashSize& size) const {
     // Users expect constant time of a hashtable, so these bound its linear searches and moves.
     constexpr size_t kHashtableFieldsMax = 64, kHashtableBytesMax = 4096;
-    constexpr size_t kBytesMax = listpack::kBytesMax / 16 * 15;  // DUMP adds names and lengths
-    return field_count <= fields &&
-           (is_hashtable ? field_count <= kHashtableFieldsMax && bytes <= kHashtableBytesMax
-                         : field_count <= PackedHashHeader::kFieldsMax && bytes <= kBytesMax);
+    constexpr size_t kBytesMax = listpack::kBytesMax / 16 * 15;  // DUMP adds lengths
+    if (size.fields > fields) return false;
+    if (is_hashtable) {
+      return size.fields <= kHashtableFieldsMax && size.name_bytes <= kHashtableBytesMax &&
+             size.value_bytes <= kHashtableBytesMax;
+    }
+    return size.fields <= PackedHashHeader::kFieldsMax &&
+           size.name_bytes + size.value_bytes <= kBytesMax;
   }
 };
 
@@ -199,6 +216,8 @@ class HashEdit {
   // These return nullopt, and change nothing, if the hash has to become a table.
   std::optional<Set> set_first_packed(Bytes field, Bytes value, int64_t deadline_ms);
   std::optional<Set> set_packed(Bytes field, Bytes value, int64_t deadline_ms);
+  bool stays_packed(bool is_hashtable, const PackedField& old, Bytes field, Bytes value) const;
+  bool may_have_deadline() const;  // true if the hash stays packed when a field gets a TTL
   bool append_packed(const PackedField& absent, Bytes field, const HashText& value,
                      int64_t deadline_ms);
   bool set_packed_deadline(Bytes field, int64_t deadline_ms);

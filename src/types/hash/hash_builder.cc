@@ -29,8 +29,10 @@ bool HashBuilder::add(Bytes field, Bytes value, int64_t deadline_ms) {
     if (!fields_.add(field, static_cast<uint32_t>(bytes_), is_equal)) return false;
     PackedHashHeader header = PackedHashHeader::at(blob_.data());
     header.is_hashtable |= limits_.makes_hashtable(field, value, deadline_ms);
-    const size_t bytes_max = bytes_ + field.size() + value.size() + packed_hash::kFieldOverheadMax;
-    if (limits_.may_pack(header.is_hashtable, header.fields + size_t{1}, bytes_max)) {
+    packed_size_.add(field, value);
+    if (limits_.may_pack(header.is_hashtable, packed_size_)) {
+      const size_t bytes_max =
+          bytes_ + field.size() + value.size() + packed_hash::kFieldOverheadMax;
       if (blob_.size() < bytes_max) blob_.resize(std::max(2 * bytes_max, size_t{1024}));
       char* to = packed_text::write(&blob_[bytes_], name);
       to = packed_hash::write_deadline(to, deadline_ms);

@@ -39,8 +39,9 @@ class HashBuilder {
   // A packed hash. It gets its layout and its earliest deadline only from value().
   std::string blob_;
   size_t bytes_ = sizeof(PackedHashHeader);  // the part of blob_ that is in use
-  listpack::EntrySet fields_;                // finds duplicate fields in blob_
-  MemberTable* table_ = nullptr;             // nullptr while the hash is packed
+  HashSize packed_size_;
+  listpack::EntrySet fields_;     // finds duplicate fields in blob_
+  MemberTable* table_ = nullptr;  // nullptr while the hash is packed
 };
 
 }  // namespace cobnut

@@ -32,7 +32,41 @@ size_t count_own_names(const PackedHash& hash) {
   return count;
 }
 
+// Returns at least HashSize::of(), without reading the fields.
+[[gnu::always_inline]] inline HashSize hash_size_bound(std::span<const char> blob) {
+  constexpr size_t kIntegerGrowthMax = 11;  // the longest integer has 20 characters in 9 bytes
+  const PackedHash hash(blob.data());
+  const size_t fields = hash.header().fields;
+  const size_t stored = blob.size() + fields * kIntegerGrowthMax;
+  const size_t shared = hash.layout() == nullptr ? 0 : hash.layout()->text_bytes();
+  const bool has_own_names = hash.layout() == nullptr || hash.header().may_have_own_names;
+  return {fields, shared + (has_own_names ? stored : 0), stored};
+}
+
 }  // namespace
+
+// Returns true if the hash may stay packed when `value` is set. `old` is what find(field) returned.
+[[gnu::always_inline]] inline bool HashEdit::stays_packed(bool is_hashtable, const PackedField& old,
+                                                          Bytes field, Bytes value) const {
+  const auto fits = [&](HashSize size, size_t replaced_bytes) {
+    if (old) {
+      size.value_bytes += value.size() - replaced_bytes;
+    } else {
+      size.add(field, value);
+    }
+    return limits_.may_pack(is_hashtable, size);
+  };
+  if (fits(hash_size_bound(blob_), 0)) [[likely]]
+    return true;
+  char digits[kIntTextMax];
+  const size_t replaced_bytes = old ? packed_text::read(old.value).text(digits).size() : 0;
+  return fits(HashSize::of(PackedHash(blob_.data())), replaced_bytes);
+}
+
+bool HashEdit::may_have_deadline() const {
+  return limits_.may_pack(true, hash_size_bound(blob_)) ||
+         limits_.may_pack(true, HashSize::of(PackedHash(blob_.data())));
+}
 
 // Replaces [begin, end) by room for `bytes`, and notes in the header the deadline that the caller
 // will write there. Returns the room, or nullptr if memory runs out. Nothing has changed then.
@@ -65,7 +99,7 @@ size_t count_own_names(const PackedHash& hash) {
                                                                           int64_t deadline_ms) {
   if (deadline_ms == kKeepDeadline) deadline_ms = kNoDeadline;
   const bool is_hashtable = limits_.makes_hashtable(field, value, deadline_ms);
-  if (!limits_.may_pack(is_hashtable, 1, field.size() + value.size())) return std::nullopt;
+  if (!limits_.may_pack(is_hashtable, {1, field.size(), value.size()})) return std::nullopt;
   HashPacker packer(keyspace_.layouts(), 1);
   packer.add({.bytes = field}, HashText::parse(value), deadline_ms);
   ASSERT(packer.choose_layout(key_.position));
@@ -83,10 +117,7 @@ std::optional<HashEdit::Set> HashEdit::set_packed(Bytes field, Bytes value, int6
   if (deadline_ms == kKeepDeadline) deadline_ms = has_expired ? kNoDeadline : old_deadline_ms;
   const bool is_hashtable =
       hash.header().is_hashtable || limits_.makes_hashtable(field, value, deadline_ms);
-  const size_t other_bytes =
-      old ? blob_.size() - static_cast<size_t>(old.end - old.value) : blob_.size() + field.size();
-  if (!limits_.may_pack(is_hashtable, hash.header().fields + !old, other_bytes + value.size()))
-    return std::nullopt;
+  if (!stays_packed(is_hashtable, old, field, value)) return std::nullopt;
 
   const HashText text = HashText::parse(value);
   if (old) {

@@ -4,10 +4,10 @@ import functools
 from tests.harness import Runner, Suite
 from tests.harness.runner import positive, tests_in
 
-from . import copies, lifetimes, random_commands
+from . import copies, forms, lifetimes, random_commands
 from .fixture import HashFixture
 
-SUITE = Suite(__doc__, tests_in(random_commands, lifetimes, copies), jobs=2, seconds=20)
+SUITE = Suite(__doc__, tests_in(random_commands, lifetimes, copies, forms), jobs=2, seconds=20)
 
 
 def main() -> int:
