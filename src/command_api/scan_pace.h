@@ -51,13 +51,20 @@ class ScanPace {
 };
 
 // Scans a hash, a set or a sorted set, and returns the next cursor. `visit` adds to `found`.
+//
+// The view's cursor has 48 bits, but Lua prints only 14 digits of a number. So clients get the
+// upper 46, and a call ends only where the others are 0. That is nearly everywhere, since a step
+// ends with a range of hashes.
 template <typename View, typename Elements, typename Visit>
 uint64_t scan_members(const View& view, uint64_t cursor, const ScanArguments& options,
                       const Elements& found, const Visit& visit) {
+  constexpr uint64_t kCursorUnit = 4;
   ScanPace pace(options);
-  do cursor = view.scan(cursor, pace.step(), visit);
-  while (pace.goes_on(found.size()) && cursor != 0);
-  return cursor;
+  uint64_t next = cursor * kCursorUnit;
+  do next = view.scan(next, pace.step(), visit);
+  while (pace.goes_on(found.size()) && next != 0);
+  while (next % kCursorUnit != 0) next = view.scan(next, 1, visit);
+  return next / kCursorUnit;
 }
 
 }  // namespace cobnut

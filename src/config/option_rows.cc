@@ -13,7 +13,7 @@ namespace {
 
 constexpr int64_t kMegabyte = 1 << 20;        // bytes
 constexpr uint64_t kThreadsLimit = 256;       // loops
-constexpr uint64_t kDatabasesLimit = 4096;    // an item of the expiry wheel has 12 bits for it
+constexpr uint64_t kDatabasesLimit = 4096;    // kTablesMax of keyspace/table/table.h
 constexpr uint64_t kKeepaliveMax = 32767;     // seconds; Linux's limit (tcp(7), TCP_KEEPIDLE)
 constexpr uint64_t kBusyPollMax = 1'000'000;  // microseconds
 

@@ -284,7 +284,7 @@ class World {
     do {
       cursor_ = shard_of(scan_cursor_slot(cursor_)).reader(0).scan(cursor_, count, visit);
     } while (visited == 0 && cursor_ != kScanEnd);
-    REQUIRE(cursor_ < (uint64_t{1} << 53));
+    REQUIRE(cursor_ < (uint64_t{1} << 46));
     if (cursor_ != kScanEnd) return;
     for (const auto& each : must_) REQUIRE_MESSAGE(each.second > 0, each.first);
     scanning_ = false;

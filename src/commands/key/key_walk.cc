@@ -24,6 +24,17 @@ void walk_shards(const Server& server, Bytes cursor, ShardSet& wanted) {
     wanted.add_shard(shard_of_cursor(*at, server.shards));
 }
 
+bool covers_all_keys(const Server& server, int db, uint64_t count) {
+  return count >= KeyDistribution(server, db).total();
+}
+
+void walk_all_shards(const Server& server, Bytes cursor, ShardSet& wanted) {
+  const std::optional<uint64_t> at = parse_scan_cursor(cursor);
+  if (!at) return;
+  for (size_t shard = shard_of_cursor(*at, server.shards); shard < server.shards.size(); shard++)
+    wanted.add_shard(shard);
+}
+
 void walk_useful_shards(const Server& server, int db, bool is_inner, Bytes cursor, uint64_t count,
                         ShardSet& wanted) {
   const std::optional<uint64_t> at = parse_scan_cursor(cursor);
@@ -52,7 +63,7 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::
   const int db = cx.keys.db();
   EmptyShards empty(cx.server, db);
   std::optional<SpinBackoff> backoff;
-  bool is_late = false;
+  bool is_late = false, wants_all = false;
   do {
     const size_t shard = shard_of_cursor(cursor, shards);
     const Keyspace& keyspace = shards[shard]->keyspace;
@@ -71,7 +82,11 @@ uint64_t walk_keys(Context& cx, uint64_t cursor, size_t count, const KeyReader::
       break;
     } else {
       cursor = keyspace.reader(db).scan(cursor, count - seen, counted);
-      is_late = monotonic_clock_us() - begin_us >= kWalkUsMax;
+      is_late = !wants_all && monotonic_clock_us() - begin_us >= kWalkUsMax;
+      if (is_late && covers_all_keys(cx.server, db, count)) {
+        wants_all = true;
+        is_late = false;
+      }
     }
   } while (cursor != kScanEnd && seen < count);
   return cursor;

@@ -49,8 +49,13 @@ void scan_shards(const Server& server, Args args, ShardSet& wanted) {
   walk_shards(server, args[1], wanted);
 }
 
+// A client that has raised COUNT to get all keys needs the empty shards too, because a key that
+// appears in one of them would end the call there.
 void scan_useful_shards(const Server& server, int db, bool is_inner, Args args, ShardSet& wanted) {
-  walk_useful_shards(server, db, is_inner, args[1], scan_count(args.argv().subspan(2)), wanted);
+  const uint64_t count = scan_count(args.argv().subspan(2));
+  if (count > ScanArguments().count && covers_all_keys(server, db, count))
+    return walk_all_shards(server, args[1], wanted);
+  walk_useful_shards(server, db, is_inner, args[1], count, wanted);
 }
 
 void cmd_scan(Context& cx, Args args) {

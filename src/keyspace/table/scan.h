@@ -1,13 +1,13 @@
-// The cursor of SCAN. The number holds the whole state of the scan. It is below 2^53, because
-// clients may parse it as a double. One cursor serves all shards, since each shard is a range of
-// hash slots.
+// The cursor of SCAN. The number holds the whole state of the scan. It is below 2^46, because
+// Lua prints only 14 digits of a number. One cursor serves all shards, since each shard is a range
+// of hash slots.
 //
-//   bits 38-52  a range of hash slots. The value 2^d + i stands for the slots in
+//   bits 31-45  a range of hash slots. The value 2^d + i stands for the slots in
 //               [i * 2^(14 - d), (i + 1) * 2^(14 - d)), and 0 for the start of the scan
-//   bits  0-37  x, the top 38 bits of a key's hash
+//   bits  0-30  x, the top 31 bits of a key's hash
 //
 // A cursor says that the scan has returned all keys of the slots before the range, and those keys
-// in the range whose top hash bits are below x. Keys whose hashes share these 38 bits are returned
+// in the range whose top hash bits are below x. Keys whose hashes share these 31 bits are returned
 // together. Growth, splits and merges of segments do not change the order of keys. So every key
 // that exists from the first call to the last is returned, normally once.
 #pragma once
@@ -20,7 +20,7 @@
 namespace cobnut {
 
 constexpr uint64_t kScanEnd = 0;
-constexpr int kScanHashBits = 38;
+constexpr int kScanHashBits = 31;
 
 struct ScanPoint {
   uint32_t slot = 0;  // first hash slot of the range

@@ -41,7 +41,7 @@
 //   kBig       93  88    920   5952
 //
 // A key's 64-bit "position" is its hash slot (14 bits) followed by 50 bits of its hash. The
-// position chooses the key's home line (home_of), and its low 12 bits play no part in that. Higher
+// position chooses the key's home line (home_of), and its low 19 bits play no part in that. Higher
 // hashes have later homes, so the lines of a segment are in the order of the hashes. A key is
 // stored in its home line, or in the next line as a foreign key, or else in the stash. So a lookup
 // reads one or two lines, and a stash line only if the home line has a hint for it.
@@ -79,8 +79,9 @@
 namespace cobnut {
 
 constexpr int kSlotBits = 64 - kHashBits;
-// Low bits of a position that choose neither its segment nor its line.
-constexpr int kUnplacedBits = 12;
+// Low bits of a position that choose neither its segment nor its line. A cursor of SCAN has no room
+// for them (scan.h).
+constexpr int kUnplacedBits = 19;
 constexpr Position kPlacingMask = ~((Position{1} << kUnplacedBits) - 1);
 
 // -- lines

@@ -68,8 +68,9 @@ struct TableParts {
 };
 
 // An item of the expiry wheel stores its table's id in the low bits of a position, which the table
-// does not use. That limits the number of tables in a shard.
-constexpr uint32_t kTablesMax = 1u << kUnplacedBits;
+// does not use.
+constexpr uint32_t kTablesMax = 4096;  // in one shard
+static_assert(kTablesMax <= 1u << kUnplacedBits);
 
 class alignas(64) Table final : public SegmentOwner {
  public:
@@ -190,7 +191,7 @@ class alignas(64) Table final : public SegmentOwner {
 
   // The greatest depth of a segment is 64 - kUnplacedBits - log2(kCells). A deeper segment would
   // have no bits left to number its cells.
-  static constexpr uint32_t kDepthMax = 46;
+  static constexpr uint32_t kDepthMax = 39;
 
   SegmentRef leaf(Position position) const;
   // Returns the first position after the segment's range, or 0 if that range ends the last hash

@@ -19,6 +19,7 @@ namespace cobnut {
 namespace {
 
 constexpr int64_t kNow = 1'700'000'000'000;
+constexpr uint64_t kLuaExactEnd = 100'000'000'000'000;  // tostring() rounds from here on
 
 size_t g_keys_looked_at = 0;
 
@@ -77,7 +78,7 @@ Position at(uint64_t slot, uint64_t hash) { return slot << kHashBits | hash; }
 
 }  // namespace
 
-TEST_CASE("a scan cursor says its slot and its place, below 2^53") {
+TEST_CASE("a scan cursor says its slot and its place, in at most 14 digits") {
   CHECK(scan_cursor({}) == 0);
   CHECK(scan_cursor_slot(0) == 0);
   CHECK(scan_cursor_at(kSlots) == kScanEnd);
@@ -85,7 +86,7 @@ TEST_CASE("a scan cursor says its slot and its place, below 2^53") {
     for (uint32_t slot = 0; slot < kSlots; slot += std::max(1u << width, 61u << width)) {
       for (uint64_t x : {uint64_t{1}, uint64_t{12345}, (uint64_t{1} << kScanHashBits) - 1}) {
         const uint64_t cursor = scan_cursor({slot, width, x});
-        CHECK(cursor < (uint64_t{1} << 53));
+        CHECK(cursor < kLuaExactEnd);
         CHECK(scan_cursor_slot(cursor) == slot);
         CHECK(scan_point(cursor).width_log2 == width);
         CHECK(scan_point(cursor).x == x);
@@ -104,7 +105,7 @@ TEST_CASE("any cursor can be scanned with") {
   for (int i = 0; i < 5000; i++) REQUIRE(b.insert(random()));
   for (int i = 0; i < 5000; i++) {
     const uint64_t cursor = b.table.scan(random(), 10, [](const Entry&) {});
-    CHECK(cursor < (uint64_t{1} << 53));
+    CHECK(cursor < kLuaExactEnd);
   }
 }
 
@@ -144,14 +145,14 @@ TEST_CASE("each key can be drawn, in a small table and in one with several segme
 
 TEST_CASE("cells start in themselves, and halves of cells start where cells do") {
   std::mt19937_64 random(3);
-  for (uint32_t depth = 0; depth <= 46; depth++) {
+  for (uint32_t depth = 0; depth <= 39; depth++) {
     const Position base = base_of(random(), depth);
     for (uint32_t cell = 0; cell < kCells; cell++) {
       const Position start = cell_start(base, depth, cell);
       CHECK(cell_of(start, depth) == cell);
       CHECK(base_of(start, depth) == base);
       CHECK((start & ~kPlacingMask) == 0);
-      if (depth < kSlotBits || depth == 46) continue;
+      if (depth < kSlotBits || depth == 39) continue;
       CHECK(cell_start(base_of(start, depth + 1), depth + 1, 2 * cell % kCells) == start);
     }
   }
@@ -165,7 +166,7 @@ TEST_CASE("home and tag tell the top of a key's spread, but for some keys of 64 
     constexpr int kPositions = 200'000;
     for (int i = 0; i < kPositions; i++) {
       const Position position = random();
-      const auto depth = static_cast<uint32_t>(random() % 39);
+      const auto depth = static_cast<uint32_t>(random() % 32);
       const uint32_t known =
           known_spread(home_of(position, depth, homes), homes, tag_of(position, depth));
       if (known == kSpreadUnknown) {
@@ -286,7 +287,7 @@ TEST_CASE("a slot's directory does not grow without bound for a few keys") {
   Bench b;
   // Groups that differ only deep below the slot.
   size_t stored = 0;
-  for (uint64_t i = 0; i < 4000; i++) stored += b.insert(at(5, i % 64 << 12 | i / 64));
+  for (uint64_t i = 0; i < 4000; i++) stored += b.insert(at(5, i % 64 << kUnplacedBits | i / 64));
   CHECK(stored < 4000);
   CHECK(b.table.metadata_bytes() < 1024 * 1024);
   size_t visited = 0;

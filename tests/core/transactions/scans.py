@@ -133,3 +133,48 @@ def test_keys_of_one_instant(fixture: Fixture) -> None:
                 assert sorted(int(key.split(b":")[1]) for key in lister.read()) == list(tokens)
         listers[0].send_requests([("KEYS", "none")] * 1000)  # The server must also stop amid them.
         assert listers[0].read() == []
+
+
+def test_cursors_as_lua_numbers(fixture: Fixture) -> None:
+    """A script finds all elements, although each cursor passes through tonumber() and tostring()."""
+    elements = 3000
+    walk = ("local cursor, found = '0', 0 repeat local call = {unpack(ARGV)} call[#call + 1] = cursor "
+            "local page = redis.call(unpack(call)) cursor, found = tostring(tonumber(page[1])), found + #page[2] "
+            "until cursor == '0' return found")
+    # A scan, the command that adds element `i`, and the words of the reply for each element.
+    scans = [("SCAN", "'SET', i, 1", 1), ("SCAN", "'SET', '{one slot}' .. i, 1", 1),
+             ("HSCAN h", "'HSET', 'h', i, 1", 2), ("SSCAN s", "'SADD', 's', 'm' .. i", 1),
+             ("ZSCAN z", "'ZADD', 'z', 1, i", 2)]
+    with fixture.running(NEVER_BUSY) as node:
+        client = node.client()
+        for scan, add, words in scans:
+            client.ok("FLUSHALL")
+            assert client.call("EVAL", f"for i = 1, {elements} do redis.call({add}) end", 0) is None
+            found = client.call("EVAL", walk, 0, *scan.split())
+            assert found == words * elements, (scan, found)
+
+
+def test_count_above_number_of_keys(fixture: Fixture) -> None:
+    """SCAN returns all keys in one call if COUNT is above their number, also in EXEC and in a script."""
+    keys = 50_000
+    with fixture.running(["--shards", 64, *NEVER_BUSY]) as node:
+        client = node.client()
+        client.call("MSET", *range(2 * keys))
+        for options, found in ((("COUNT", keys + 1), keys), (("COUNT", 2 ** 62, "MATCH", "*0"), keys // 5)):
+            scan = ("SCAN", 0, *options)
+            for cursor, names in (client.call(*scan), client.call("EVAL", "return redis.call(unpack(ARGV))", 0, *scan),
+                                  client.call_all([("MULTI",), scan, ("EXEC",)])[-1][0]):
+                assert (cursor, len(set(names))) == (b"0", found), options
+
+
+def test_count_above_few_moving_keys(fixture: Fixture) -> None:
+    """SCAN with a high COUNT ends in one call while the only key moves to lock stripes that were empty."""
+    renames = [("RENAME", number, (number + 1) % 400) for number in range(400)]
+    with fixture.running(["--threads", 2, *MANY_SHARDS]) as node:
+        writer, scanner = node.client(), node.client()
+        writer.ok("SET 0 v")
+        for _ in range(10):
+            writer.send_requests(renames)
+            for cursor, keys in scanner.call_all([("SCAN", 0, "COUNT", 1000)] * 20):
+                assert (cursor, len(keys)) == (b"0", 1)
+            assert {writer.read() for _ in renames} == {b"OK"}
