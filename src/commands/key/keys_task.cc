@@ -7,6 +7,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "base/errors.h"
 #include "command_api/scan_arguments.h"
 #include "executor/admission/client_memory.h"
 #include "executor/locks/shard_guard.h"
@@ -139,7 +140,11 @@ class KeysTask final : public Task {
 
   // The command takes effect when it begins to listen. Nothing stops it after that, because it must
   // remove its listeners.
-  bool is_admitted() override { return !listings_.empty() || Task::is_admitted(); }
+  bool is_admitted() override {
+    if (!listings_.empty()) return true;
+    if (!server.lifecycle.has_data()) fail(std::string(err::kLoadingData));
+    return Task::is_admitted();
+  }
   void fail(std::string error) override {
     if (listings_.empty()) Task::fail(std::move(error));
   }

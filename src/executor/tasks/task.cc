@@ -156,7 +156,9 @@ void Task::check_client() {
 
 bool Task::is_admitted() {
   check_client();
-  if (server.replication.role_epoch.load() != role_epoch_ || !server.lifecycle.has_data()) {
+  const bool has_lost_role =
+      !(request_.spec->flags & kReadonly) && server.replication.role_epoch.load() != role_epoch_;
+  if (has_lost_role || !server.lifecycle.has_data()) {
     fail(std::string(traits_.role_error_code) +
          " the role of this server has changed, or its keys are being replaced");
   }

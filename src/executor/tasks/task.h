@@ -7,8 +7,9 @@
 //   in place     EXEC, a script or a replay holds all shards for it. It never yields.
 //
 // The first failure is kept, and replaces all that was written to the reply. A task also fails when
-// its client is killed, or when the server changes its role. Then no further step runs, and all
-// waits end at once. Owner: the thread of the command.
+// its client is killed, or when the keys are being replaced. One that may write also fails when the
+// server changes its role. Then no further step runs, and all waits end at once.
+// Owner: the thread of the command.
 #pragma once
 
 #include <cstdint>

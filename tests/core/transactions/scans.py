@@ -1,5 +1,5 @@
 """Walks over the keys beside transactions, scripts and writers."""
-from tests.harness import Client, Fixture, until
+from tests.harness import HOST, Client, Fixture, until
 from tests.harness.marks import unsanitized
 
 from .paused import NEVER_BUSY, paused
@@ -178,3 +178,23 @@ def test_count_above_few_moving_keys(fixture: Fixture) -> None:
             for cursor, keys in scanner.call_all([("SCAN", 0, "COUNT", 1000)] * 20):
                 assert (cursor, len(keys)) == (b"0", 1)
             assert {writer.read() for _ in renames} == {b"OK"}
+
+
+def test_reads_outlast_role_changes(fixture: Fixture) -> None:
+    """KEYS and a search that have begun are answered, although the server becomes a replica or a master."""
+    with fixture.running(["--threads", 1, *NEVER_BUSY]) as node:
+        admin, runner, lister, searcher = (node.client() for _ in range(4))
+        admin.call("MSET", *range(30_000))
+        admin.ok("FT.CREATE index PREFIX 1 doc: SCHEMA title TEXT")
+        admin.call("HSET", "doc:1", "title", "word")
+        search = ("FT.SEARCH", "index", "word", "TIMEOUT", 0)
+        expected = searcher.call(*search)
+        for role in ((HOST, fixture.free_port()), ("NO", "ONE")) * 3:
+            # The script holds a lock stripe. REPLICAOF queues for it first, and the others meet its new role.
+            with paused(node, runner, "redis.call('EXISTS', KEYS[1])", "", "doc:1"):
+                admin.send_requests([("REPLICAOF", *role)])
+                lister.send_requests([("KEYS", "doc:*")])
+                searcher.send_requests([search])
+            assert [runner.read(), admin.read()] == [None, b"OK"]
+            answers = [lister.read(), searcher.read()]
+            assert answers == [[b"doc:1"], expected], answers
