@@ -371,18 +371,20 @@ void Interpreter::forget_scripts() {
   static_cast<void>(protect([this] {
     lua_newtable(lua_);
     lua_rawseti(lua_, LUA_REGISTRYINDEX, refs_.scripts);
-    lua_gc(lua_, LUA_GCCOLLECT, 0);
+    give_up_arg_arrays();
+    set_arg_array(keys_, {});
+    set_arg_array(argv_, {});
+    // A cycle only halves Lua's string table, its stack and its buffer. So cycles follow while they
+    // free more than a sixty-fourth.
+    size_t before = 0;
+    do {
+      before = memory_bytes();
+      lua_gc(lua_, LUA_GCCOLLECT, 0);
+    } while (memory_bytes() < before - before / 64);
   }));
 }
 
 // ---- functions
-
-void Interpreter::forget_functions() {
-  static_cast<void>(protect([this] {
-    lua_newtable(lua_);
-    lua_rawseti(lua_, LUA_REGISTRYINDEX, refs_.callbacks);
-  }));
-}
 
 void Interpreter::run_function(const LuaFunction& function, std::span<const Bytes> keys,
                                std::span<const Bytes> arguments, ScriptHost& host, Reply& reply) {

@@ -56,13 +56,12 @@ class Interpreter {
   void run(const Script& script, std::span<const Bytes> keys, std::span<const Bytes> arguments,
            ScriptHost& host, Reply& reply);
   void forget_script(uint64_t id);
-  void forget_scripts();
+  void forget_scripts();  // also frees all garbage
 
   // How long a library may take to load: a new one, and one that was accepted before.
   static constexpr int64_t kNewLibraryMs = 500, kKnownLibraryMs = 30'000;
   // Runs the code of a library, which registers its functions. Fills in which they are.
   Status load_library(Library& library, int64_t longest_ms = kNewLibraryMs);
-  void forget_functions();
   // REQUIRES: its library is loaded.
   void run_function(const LuaFunction& function, std::span<const Bytes> keys,
                     std::span<const Bytes> arguments, ScriptHost& host, Reply& reply);

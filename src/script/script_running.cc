@@ -135,14 +135,16 @@ thread_local ThreadCache<Script> evaluated_scripts;  // by text, which spares EV
 thread_local ThreadCache<LuaFunction> called_functions;
 
 // Loads the functions of all libraries. They have loaded before, so they load again. A library
-// without functions never did.
-void load_functions(Interpreter& interpreter) {
-  interpreter.forget_functions();
+// without functions never did. Returns false if there is no function.
+bool load_functions(Interpreter& interpreter) {
+  bool has_some = false;
   for (const auto& [name, library] : function_store().all()) {
     if (library->functions.empty()) continue;
     Library copy = *library;
     static_cast<void>(interpreter.load_library(copy, Interpreter::kKnownLibraryMs));
+    has_some = true;
   }
+  return has_some;
 }
 
 void log_proof(const KeyProof& proof, const std::string& sha) {
@@ -183,7 +185,7 @@ InterpreterLease::All& InterpreterLease::all() {
   return all;
 }
 
-InterpreterLease::Pooled::Pooled() {
+InterpreterLease::Pooled::Pooled() : has_functions(load_functions(interpreter)) {
   const MutexLock guard(all().mutex);
   all().kept.insert(this);
 }
@@ -193,25 +195,27 @@ InterpreterLease::Pooled::~Pooled() {
   all().kept.erase(this);
 }
 
-void InterpreterLease::Pooled::forget_removed_scripts() {
+// SCRIPT FLUSH leaves the variables of functions as they are.
+bool InterpreterLease::Pooled::forget_removed_scripts() {
   const uint64_t now = script_store().removals();
-  if (now == removals) return;
+  if (now == removals) return true;
   const std::optional<std::vector<uint64_t>> removed = script_store().removed_since(removals);
   removals = now;
-  if (!removed) return interpreter.forget_scripts();
-  for (const uint64_t id : *removed) interpreter.forget_script(id);
+  if (removed) {
+    for (const uint64_t id : *removed) interpreter.forget_script(id);
+    return true;
+  }
+  if (has_functions) interpreter.forget_scripts();
+  return has_functions;
 }
 
 InterpreterLease::InterpreterLease() {
+  while (!idle_.empty() && idle_.back()->has_old_functions()) idle_.pop_back();
   if (idle_.empty()) {
     pooled_ = std::make_unique<Pooled>();
   } else {
     pooled_ = std::move(idle_.back());
     idle_.pop_back();
-  }
-  if (pooled_->functions != function_store().generation()) {
-    pooled_->functions = function_store().generation();
-    load_functions(pooled_->interpreter);
   }
 }
 
@@ -222,8 +226,7 @@ InterpreterLease::~InterpreterLease() {
     return;
   }
   // Not before a script runs, which may have been removed since it was found.
-  pooled_->forget_removed_scripts();
-  idle_.push_back(std::move(pooled_));
+  if (pooled_->forget_removed_scripts()) idle_.push_back(std::move(pooled_));
 }
 
 Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
@@ -264,10 +267,17 @@ void trim_interpreters() {
   auto& idle = InterpreterLease::idle_;
   // Scripts that were suspended at the same time had them.
   if (idle.size() > 1) idle.erase(idle.begin());
-  for (const auto& kept : idle) kept->forget_removed_scripts();
+  for (auto& kept : idle) {
+    if (kept->has_old_functions() || !kept->forget_removed_scripts()) kept.reset();
+  }
+  std::erase(idle, nullptr);
   called_scripts.follow(script_store().generation());
   evaluated_scripts.follow(script_store().generation());
   called_functions.follow(function_store().generation());
+}
+
+void trim_all_interpreters(const Server& server) {
+  for (Mailbox* loop : server.loops) loop->post_call([] { trim_interpreters(); });
 }
 
 size_t interpreter_bytes() {

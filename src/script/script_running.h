@@ -96,11 +96,14 @@ class InterpreterLease {
   struct Pooled {
     Pooled();
     ~Pooled();
-    void forget_removed_scripts();
+    // Returns false if the interpreter should be destroyed instead, which frees all its memory.
+    bool forget_removed_scripts();
+    bool has_old_functions() const { return functions != function_store().generation(); }
 
     Interpreter interpreter;
-    uint64_t removals = script_store().removals();  // how many it has seen
-    uint64_t functions = 0;                         // generation of their store that it knows
+    uint64_t removals = script_store().removals();       // how many it has seen
+    uint64_t functions = function_store().generation();  // the generation that it has loaded
+    const bool has_functions;
   };
   struct All;  // the interpreters of all threads
   static All& all();
@@ -113,9 +116,11 @@ class InterpreterLease {
 // gets no functions, and a warning says why.
 Result<Library> open_library(Bytes code, bool is_stored);
 
-// Each loop calls this now and then, so that scripts that are gone take no memory of a loop that
-// runs no others.
+// Each loop calls this now and then, and after a flush. So scripts and functions that are gone take
+// no memory of a loop that runs no others.
 void trim_interpreters();
+// Makes each loop call trim_interpreters(). The calling loop does so before its next command.
+void trim_all_interpreters(const Server& server);
 // Memory of the interpreters of all threads: compiled scripts, and what functions keep.
 size_t interpreter_bytes();
 

@@ -72,6 +72,7 @@ void cmd_function_flush(Context& cx, Args args) {
       !equal_ignore_case(args[2], "async"))
     return cx.reply.error(err::kFunctionFlushOption);
   function_store().flush();
+  trim_all_interpreters(cx.server);
   flush_log().add(cx.server.clients, cx.client, "FUNCTION FLUSH");
   record_change(cx, args);
   cx.reply.ok();

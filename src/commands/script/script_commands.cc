@@ -90,6 +90,7 @@ void cmd_script_flush(Context& cx, Args args) {
                           !equal_ignore_case(args[2], "async")))
     return cx.reply.error(err::kScriptFlushOption);
   script_store().flush();
+  trim_all_interpreters(cx.server);
   cx.reply.ok();
 }
 
