@@ -16,6 +16,7 @@
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
 #include "shard/lock_checks.h"
+#include "types/list/list_value.h"
 
 namespace cobnut {
 namespace {
@@ -81,12 +82,16 @@ bool serve_client(Server& server, const std::shared_ptr<KeyWait>& wait, size_t k
 }
 
 void serve_key(Server& server, Shard& shard, WaitTable::WaitedKey& waited, Effects* effects) {
-  for (auto at = waited.waiters.begin(); at != waited.waiters.end();) {
-    if (waited.minding_absence == 0 && !shard.keyspace.peek(waited.db, waited.key())) break;
+  for (WaitTable::Place place;;) {
+    const Found found = shard.keyspace.peek(waited.db, waited.key());
+    if (!found && waited.minding_absence == 0) break;
+    const size_t elements = found && found->type() == Type::kList ? list_size(found.entry) : 0;
+    const auto at = waited.next_waiter(place, elements);
+    if (at == waited.waiters.end()) break;
+    place = at->first;
     const std::shared_ptr<KeyWait> wait = at->second.wait;
-    const bool served =
-        serve_client(server, wait, at->first.second, shard.keyspace.now_ms(), effects);
-    at = served ? shard.waits.erase(waited, at) : std::next(at);
+    if (serve_client(server, wait, place.key, shard.keyspace.now_ms(), effects))
+      shard.waits.erase(waited, at);
   }
   shard.waits.settle(waited);
 }
@@ -134,7 +139,7 @@ void redirect_waiting(Server& server, Shard& shard) {
     const std::string error =
         server.cluster.group != nullptr ? refusal_of_member(attempt) : redirect(attempt);
     if (error.empty() || !wait->info->blocked.claim_registered(wait->block)) continue;
-    shard.waits.remove(wait->client.db, request.args.key(), {wait->number, 0});
+    shard.waits.remove(wait->client.db, request.args.key(), wait->place_at(0));
     auto* const served = new ServedMessage(wait);
     served->refuse(error);
     wait->home->mailbox.post(served);

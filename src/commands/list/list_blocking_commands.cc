@@ -79,9 +79,13 @@ ListMultiMove blmovem_arguments(Context& cx, Args args) {
   return *parse_list_multi_move(cx, args, 6);
 }
 
+size_t elements_to_move_min(Context& cx, Args args) {
+  return blmovem_arguments(cx, args).count_min;
+}
+
 bool has_enough_to_move(Context& cx, Args args, size_t key) {
   return is_list(cx, args, key) &&
-         list_size(cx.keys.peek(args.key(key)).entry) >= blmovem_arguments(cx, args).count_min;
+         list_size(cx.keys.peek(args.key(key)).entry) >= elements_to_move_min(cx, args);
 }
 
 void take_many_to_other_list(Context& cx, Args args, size_t) {
@@ -92,7 +96,8 @@ void cmd_blmovem(Context& cx, Args args) {
   static constexpr KeyTaker kTaker{.type = Type::kList,
                                    .has_some = has_enough_to_move,
                                    .take = take_many_to_other_list,
-                                   .sources = 1};
+                                   .sources = 1,
+                                   .elements_min = elements_to_move_min};
   if (!parse_list_multi_move(cx, args, 6)) return;
   const std::optional<int64_t> until_ms = wait_until_argument(cx, args[5]);
   if (until_ms) take_or_wait(cx, args, kTaker, *until_ms);

@@ -39,7 +39,8 @@ KeyWait::KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until)
       info(cx.client.info->shared_from_this()),
       home(info->home),
       sources(std::min(how.sources, args.key_count())),
-      until_ms(until) {}
+      until_ms(until),
+      elements_min(how.elements_min != nullptr ? how.elements_min(cx, args) : 0) {}
 
 void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_ms) {
   DEBUG_ASSERT(cx.spec.flags & kBlocking);
@@ -51,7 +52,7 @@ void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_
   for (size_t i = 0; i < wait->sources; i++) {
     const Key key = wait->owned_args.args().key(i);
     shard_of(cx.server, key)
-        .waits.add(cx.keys.db(), key, {wait->number, i},
+        .waits.add(cx.keys.db(), key, wait->place_at(i),
                    {.wait = wait,
                     .target = target_of(cx.server, *wait),
                     .minds_absence = taker.minds_absence,
@@ -172,7 +173,7 @@ void forget_keys(Server& server, const std::shared_ptr<KeyWait>& wait, Mailbox& 
     Shard& shard = *places[begin].first;
     auto remove = [&shard, wait, keys = std::move(keys)] {
       for (const size_t key : keys)
-        shard.waits.remove(wait->client.db, wait->owned_args.args().key(key), {wait->number, key});
+        shard.waits.remove(wait->client.db, wait->owned_args.args().key(key), wait->place_at(key));
     };
     shard.lock.push_call(std::move(remove), mailbox);
   }

@@ -53,12 +53,15 @@ struct KeyTaker {
   bool minds_absence = false;
   // True if has_some() may become true just as time passes, so background work polls it.
   bool is_polled = false;
+  // If it is set, has_some() is called only for a list with at least so many elements.
+  size_t (*elements_min)(Context&, Args) = nullptr;
 };
 
 // The request and the identity of a blocked client, so that any thread can serve it. They do not
 // change while it waits.
 struct KeyWait {
   KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until);
+  WaitTable::Place place_at(size_t key) const { return {number, key, elements_min}; }
 
   const CommandSpec& spec;
   const KeyTaker& taker;
@@ -68,9 +71,10 @@ struct KeyWait {
   HomeLoop* const home;  // the client's loop; nullptr only in tests
   const size_t sources;  // number of leading keys that the client waits for
   const int64_t until_ms;
-  uint64_t number = 0;   // sequence number, which rises with each wait
-  uint64_t block = 0;    // the result of BlockStatus::register_wait()
-  uint64_t took_ns = 0;  // execution time of the command before it blocked
+  const size_t elements_min;  // the result of KeyTaker::elements_min, or 0
+  uint64_t number = 0;        // sequence number, which rises with each wait
+  uint64_t block = 0;         // the result of BlockStatus::register_wait()
+  uint64_t took_ns = 0;       // execution time of the command before it blocked
 };
 
 // Takes data from the first key that has some, in argument order. Blocks the client if none has.

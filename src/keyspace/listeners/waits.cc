@@ -28,12 +28,25 @@ void WaitTable::add(int db, const Key& key, Place place, Waiter waiter) {
   waited.waiters.emplace(place, std::move(waiter));
 }
 
-std::map<WaitTable::Place, WaitTable::Waiter>::iterator WaitTable::erase(
-    WaitedKey& waited, std::map<Place, Waiter>::iterator at) {
+std::map<WaitTable::Place, WaitTable::Waiter>::iterator WaitTable::WaitedKey::next_waiter(
+    const Place& after, size_t elements) {
+  auto next = waiters.end();
+  for (auto queue = waiters.begin(); queue != waiters.end();) {
+    const size_t needed = queue->first.elements_min;
+    if (needed > elements) break;
+    const auto first = waiters.upper_bound({after.number, after.key, needed});
+    queue = waiters.lower_bound({.elements_min = needed + 1});
+    if (first != queue && (next == waiters.end() || first->first.arrived_before(next->first)))
+      next = first;
+  }
+  return next;
+}
+
+void WaitTable::erase(WaitedKey& waited, std::map<Place, Waiter>::iterator at) {
   if (const std::optional<Target>& target = at->second.target) remove_target(waited, *target);
   if (at->second.minds_absence && --waited.minding_absence == 0) minding_count_.add(0 - 1ull);
   if (at->second.is_polled) polled_count_.add(0 - 1ull);
-  return waited.waiters.erase(at);
+  waited.waiters.erase(at);
 }
 
 void WaitTable::remove(int db, const Key& key, Place place) {

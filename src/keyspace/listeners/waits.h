@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -29,10 +30,23 @@ class WaitTable final : public MutationListener {
  public:
   explicit WaitTable(Keyspace& keyspace) : keyspace_(keyspace) {}
 
-  // A waiter's place in a key's queue. It is the sequence number of the client's wait, and then the
-  // key's index among the keys of that wait. Sequence numbers are assigned while the key's shard is
-  // held, so places sort in the order in which the clients arrived.
-  using Place = std::pair<uint64_t, size_t>;
+  // A waiter's place at a key. Waiters that need equally many elements form one queue, so a change
+  // need not look at those that it cannot serve.
+  struct Place {
+    // The sequence number of the client's wait. It is assigned while the key's shard is held, so it
+    // gives the order in which the clients arrived.
+    uint64_t number = 0;
+    size_t key = 0;           // the key's index among the keys of that wait
+    size_t elements_min = 0;  // the client needs a value with at least so many elements
+
+    bool arrived_before(const Place& other) const {
+      return std::tie(number, key) < std::tie(other.number, other.key);
+    }
+    bool operator<(const Place& other) const {
+      return elements_min != other.elements_min ? elements_min < other.elements_min
+                                                : arrived_before(other);
+    }
+  };
   struct Target {
     uint32_t shard;
     Position position;
@@ -57,6 +71,9 @@ class WaitTable final : public MutationListener {
     // unchanged.
     uint64_t changed = 0;
     Key key() const { return Key(name, position); }
+    // Returns the waiter that arrived next after `after`, among those that need at most `elements`.
+    // Returns waiters.end() if there is none. Place() comes before all waiters.
+    std::map<Place, Waiter>::iterator next_waiter(const Place& after, size_t elements);
   };
 
   // The target keys in one shard, for the clients that are blocked on keys of one hash slot.
@@ -90,7 +107,7 @@ class WaitTable final : public MutationListener {
   WaitedKey& take_changed();
   // erase() removes one waiter of a key. Call settle() when you are done with the key, so that it
   // is dropped if no waiter is left.
-  std::map<Place, Waiter>::iterator erase(WaitedKey& waited, std::map<Place, Waiter>::iterator at);
+  void erase(WaitedKey& waited, std::map<Place, Waiter>::iterator at);
   void settle(WaitedKey& waited);
 
   // Calls f(const WaitedKey&) for each key.
