@@ -215,6 +215,7 @@ void Keyspace::set_sticky(int db, const Key& key, Found found, bool is_sticky) {
     const Reweigh reweigh(*this, *table(db), found);
     parts_->entries.set_sticky(*found.slot, is_sticky);
   }
+  parts_->rosters.note_change(*table(db), key.position, *found.entry);
   committed(db, key, is_sticky ? Event::kBless : Event::kUnbless);
 }
 
@@ -307,7 +308,10 @@ void Keyspace::publish_counts(int db) {
   if (found->map() != kNoMap) [[unlikely]]
     count_removal(t, found, event);
   if (!parts_->entries.only_times()) parts_->groups.note_removal(found->map(), key.position, event);
+  parts_->rosters.note_removal(t, key.position, *found.entry);
   t.erase(key.position, found);
+  if (parts_->wheel.is_mostly_stale()) [[unlikely]]
+    parts_->upkeep.drop_stale_timers();
   publish_counts(t.db());
   stats_.keys.add(0 - uint64_t{1});
   if (event == Event::kExpired) stats_.expired.add(1);
@@ -352,6 +356,7 @@ WriteResult Keyspace::insert_entry(int db, const Key& key, Found* found,
   if (!parts_->entries.only_times())
     parts_->groups.note_new_key(db, key.position, *found, key.bytes.size() + content.value_bytes);
   stats_.keys.add(1);
+  parts_->rosters.note_change(t, key.position, *found->entry);
   if (stats_.keys.get() % kKeysPerLookAtSizes == 1)
     parts_->entries.look_at_sizes(stats_.keys.get());
   if (notifies_) [[unlikely]] {
@@ -382,7 +387,8 @@ WriteResult Keyspace::overwrite(int db, const Key& key, Found found, const Entry
     t.replace(&found, now);
   }
   if (has_timer) {
-    t.note_expiry(found, had_expiry);
+    t.note_expiry(key.position, found, had_expiry);
+    parts_->rosters.note_change(t, key.position, *found.entry);
     if (now != old) t.note_field_ttls(*parts_->entries.at(old), *found.entry);
     publish_counts(db);
   }
@@ -489,7 +495,7 @@ WriteResult Keyspace::reform(int db, const Key& key, Found& found, const Value& 
   if (now == kNoHandle) return WriteResult::kNoMemory;
   const bool had_expiry = found->has_expiry();
   t.replace(&found, now);
-  t.note_expiry(found, had_expiry);
+  t.note_expiry(key.position, found, had_expiry);
   t.note_field_ttls(*parts_->entries.at(old), *found.entry);
   parts_->entries.destroy(old);
   return WriteResult::kOk;
@@ -536,7 +542,8 @@ WriteResult Keyspace::set_expiry(int db, const Key& key, Found found, int64_t ex
     if (now == kNoHandle) return WriteResult::kNoMemory;
     if (now != old) t.replace(&found, now);
   }
-  t.note_expiry(found, had_expiry);
+  t.note_expiry(key.position, found, had_expiry);
+  parts_->rosters.note_change(t, key.position, *found.entry);
   publish_counts(db);
   emit(Mutation::Kind::kExpiry, event, db, key);
   return WriteResult::kOk;

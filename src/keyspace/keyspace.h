@@ -535,7 +535,7 @@ class Keyspace {
   const CurveSet* curves_ = nullptr;
   LogLocations locations_;
   std::function<bool()> requires_permit_ = [] { return false; };
-  InPlace<KeyspaceParts, 4416> parts_;
+  InPlace<KeyspaceParts, 4480> parts_;
 };
 
 }  // namespace cobnut

@@ -13,6 +13,10 @@ void swap_counts(Counter& a, Counter& b) {
   b.set(of_a);
 }
 
+void note_database_used(KeyspaceParts& parts, int db) {
+  parts.databases_used.set(std::max(parts.databases_used.get(), static_cast<uint64_t>(db) + 1));
+}
+
 }  // namespace
 
 Keyspace::Keyspace(uint32_t first_slot, uint32_t slot_count, int databases, PagePool& pages,
@@ -43,6 +47,7 @@ Table& Keyspace::table_for_write(int db) {
                            parts_->field_ttls, first_slot_,  slot_count_};
     t = std::make_unique<Table>(parts, id, db);
     by_id[id] = t.get();
+    note_database_used(*parts_, db);
   }
   return *t;
 }
@@ -74,6 +79,7 @@ void Keyspace::drop_keys(int db) {
   stats_.keys.add(0 - uint64_t{t->keys()});
   subtract_weights(*t);
   parts_->groups.drop_needless();
+  parts_->rosters.drop_all();
   retire_table(db);
   parts_->field_ttls.hashes[static_cast<size_t>(db)].set(0);
   publish_counts(db);
@@ -96,6 +102,7 @@ void Keyspace::swap(int db_a, int db_b) {
   std::swap(tables_[static_cast<size_t>(db_a)], tables_[static_cast<size_t>(db_b)]);
   if (table(db_a) != nullptr) table(db_a)->mount(db_a);
   if (table(db_b) != nullptr) table(db_b)->mount(db_b);
+  note_database_used(*parts_, std::max(db_a, db_b));
   publish_counts(db_a);
   publish_counts(db_b);
   swap_counts(parts_->field_ttls.hashes[static_cast<size_t>(db_a)],

@@ -40,6 +40,7 @@ void Keyspace::follow_maps() {
   eviction.pass_over(sets.own_hand);
   eviction.set_duel(map_table()[kNoMap].duel.get());
   parts_->groups.drop_needless();
+  parts_->rosters.drop_all();
   parts_->evictor.note_new_policies();
   const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;
   parts_->entries.count_uses(of_server | sets.by_frequency,
@@ -160,6 +161,7 @@ void Keyspace::reweigh_in_place(int db, const Found& found, bool was_tierable) {
   if (parts_->entries.is_tierable(*found.entry) == was_tierable) return;
   const MapWeight share{.tierable = 1, .tierable_bytes = weight_of(found).bytes};
   add_weight(*table(db), found->map(), was_tierable ? MapWeight{} - share : share);
+  parts_->rosters.note_change(*table(db), found);
 }
 
 void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) {
@@ -176,6 +178,7 @@ void Keyspace::add_weight(Table& t, MapNumber map, const MapWeight& difference) 
 [[gnu::noinline]] void Keyspace::end_reweighing(Table& t, const Found& found) {
   const MapWeight weight = weight_of(found);
   add_weight(t, found->map(), weight - parts_->weight_before);
+  if (weight.tierable != parts_->weight_before.tierable) parts_->rosters.note_change(t, found);
   if ((weight.cold | parts_->weight_before.cold) != 0)
     parts_->cold_values.note_change(found, parts_->weight_before.cold != 0);
   parts_->evictor.note_weight(t.db(), *found.entry, weight.bytes);
@@ -197,6 +200,7 @@ void Keyspace::subtract_weights(const Table& t) {
 // ---- reassigning keys to maps (M1)
 
 void Keyspace::begin_reassigning() {
+  parts_->rosters.drop_all();
   parts_->maps.reassignments++;
   parts_->maps.keys_to_reassign.set(stats_.keys.get());
 }
@@ -220,9 +224,9 @@ bool Keyspace::reassign_map(int db, Found found) {
     if (found->is_cold()) parts_->cold_values.note_change(found, true);
     if (idles) parts_->entries.begin_use(found.entry);  // M3
   }
-  t.note_expiry(found, found->has_expiry());
-  if (map == before && !idles) return false;
   const Position position = parts_->entries.position_of(*found.slot);
+  t.note_expiry(position, found, found->has_expiry());
+  if (map == before && !idles) return false;
   t.note_map(position, map);
   // Without memory for the timer, only a lookup or eviction removes the key.
   if (idles) t.arm(position, parts_->maps.idle_deadline_ms(db, *found.entry));

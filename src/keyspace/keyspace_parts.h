@@ -7,6 +7,7 @@
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/defrag/value_defrag.h"
 #include "keyspace/eviction/evictor.h"
+#include "keyspace/eviction/roster.h"
 #include "keyspace/eviction/shard_sweeps.h"
 #include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/expiry/wheel.h"
@@ -35,8 +36,10 @@ struct KeyspaceParts {
   // Finds the table of a wheel item by its id. An element is nullptr if the id is free or its table
   // is retired.
   std::vector<Table*> table_by_id;
-  // Memory of the tables without their segments, plus that of the Probation queues.
+  // Memory of the tables without their segments, plus that of the Probations and the rosters.
   alignas(64) size_t table_bytes = 0;
+  ShardRosters rosters;
+  Counter databases_used;  // No database from this index on has had a table.
   RetiredTables retired{entries};
   Upkeep upkeep;
   Evictor evictor;
@@ -48,6 +51,7 @@ struct KeyspaceParts {
       : entries(pages, large),
         segments(pages),
         wheel(origin_ms),
+        rosters(keyspace, *this),
         upkeep(keyspace, *this),
         evictor(keyspace, *this, sweeps),
         groups(keyspace, *this),

@@ -9,6 +9,15 @@
 #include "keyspace/values/collection.h"
 
 namespace cobnut {
+namespace {
+
+// Returns nullptr if the table of this wheel item is retired.
+Table* table_of_item(const KeyspaceParts& parts, uint64_t item) {
+  const uint32_t id = item_table(item);
+  return id < parts.table_by_id.size() ? parts.table_by_id[id] : nullptr;
+}
+
+}  // namespace
 
 bool Upkeep::run(int64_t budget_us) {
   const int64_t deadline_us = monotonic_clock_us() + budget_us;
@@ -27,7 +36,15 @@ void Upkeep::drop_needless_items() {
   const size_t cells =
       size_t{kCells} * (segments.count(SegmentClass::kTiny) + segments.count(SegmentClass::kSmall) +
                         segments.count(SegmentClass::kBig));
+  if (parts_.wheel.is_mostly_stale()) drop_stale_timers();
   if (parts_.wheel.items() > 2 * cells + kFew) parts_.wheel.renew();
+}
+
+void Upkeep::drop_stale_timers() {
+  parts_.wheel.drop_stale([this](uint64_t item, WheelTick tick) {
+    const Table* const t = table_of_item(parts_, item);
+    return t == nullptr || !t->is_armed_for(item_start(item), tick);
+  });
 }
 
 bool Upkeep::expire_slice(int64_t deadline_us) {
@@ -35,8 +52,7 @@ bool Upkeep::expire_slice(int64_t deadline_us) {
   if (!active_expire_ || keyspace_.expiry_paused()) return false;
   drop_needless_items();
   const auto fire = [this](uint64_t item, WheelTick tick) {
-    const uint32_t id = item_table(item);
-    Table* t = id < parts_.table_by_id.size() ? parts_.table_by_id[id] : nullptr;
+    Table* const t = table_of_item(parts_, item);
     if (t == nullptr) return;
     t->fire(item_start(item), tick, keyspace_.now_ms(), [&](Position position, Found found) {
       const Key key(found->key(), position);

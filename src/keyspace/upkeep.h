@@ -22,6 +22,8 @@ class Upkeep {
 
   // Removes expired keys for about `budget_us`, if the expiry wheel says that there may be some.
   void remove_expired_keys(int64_t budget_us);
+  // Frees the wheel's items that no key needs. Call it when Wheel::is_mostly_stale().
+  void drop_stale_timers();
   // Removes this key if it has expired, or else its expired members, in all databases.
   // REQUIRES: expiry is not paused.
   void expire_key(const Key& key);

@@ -106,9 +106,21 @@ std::optional<MapNumber> EvictionRound::giving_group() const {
 
 void EvictionRound::run(Shard* written, const WithShardLock& with_lock) {
   run_pass(written, with_lock);
-  if (done() || may_free_more_ || !server_.maps.any_limit()) return;
-  takes_limited_maps_ = true;
-  run_pass(written, with_lock);
+  if (done() || may_free_more_) return;
+  takes_limited_maps_ = server_.maps.any_limit();
+  if (takes_limited_maps_) run_pass(written, with_lock);
+  if (!done() && !may_free_more_) drop_probation(with_lock);
+}
+
+// No key is left to evict, but the ghosts of the evicted keys still take memory in each shard.
+void EvictionRound::drop_probation(const WithShardLock& with_lock) {
+  for (Shard* shard : server_.shards) {
+    if (!shard->keyspace.evictor().may_have_probation()) continue;
+    may_free_more_ |= !with_lock(*shard, [](Shard& held) {
+      held.keyspace.evictor().drop_probation();
+      held.publish_all_memory();
+    });
+  }
 }
 
 void EvictionRound::run_pass(Shard* written, const WithShardLock& with_lock) {

@@ -86,6 +86,7 @@ class EvictionRound final : SweepingRound {
   EvictResult evict_from(Shard& shard, uint64_t victims_most, const Evict& evict);
   void run_pass(Shard* written, const WithShardLock& with_lock);
   void evict_from_fullest(const WithShardLock& with_lock);
+  void drop_probation(const WithShardLock& with_lock);
   bool look_at_clock();
 
   Server& server_;

@@ -1,6 +1,7 @@
 // Which writes maxmemory admits, lets wait and refuses, whatever other threads hold.
 #include "executor/eviction/eviction.h"
 
+#include <random>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "executor/eviction/map_eviction_round.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/testing/test_executor.h"
+#include "keyspace/eviction/duel.h"
 
 namespace cobnut {
 
@@ -167,6 +169,28 @@ TEST_CASE("a write is refused if all keys stay, and those that wait for room the
   CHECK(full.put("b", 10) == "+OK\r\n");
   full.evict();
   CHECK(!shard.keyspace.peek(0, Key(name)));
+}
+
+TEST_CASE("the memory of probation is freed before a write is refused") {
+  Full full(64);
+  Duel& duel = *full.server.maps.table()->policies()[kNoMap].duel;
+  duel.fit_sample();
+  std::mt19937_64 random(1);
+  for (uint64_t i = 0; i < 64'000; i++) {  // Popular keys are read during a scan.
+    const uint64_t number = i % 4 == 0 ? random() % 2000 : 4000 + i;
+    duel.note(KeyEvent::kRead, key_position(std::to_string(number)));
+  }
+  REQUIRE(duel.favours_probation());
+  const auto has_probation = [](const Shard* shard) {
+    return shard->keyspace.evictor().may_have_probation();
+  };
+  full.limit(full.used() / 2);
+  full.evict();
+  REQUIRE(std::ranges::any_of(full.server.shards, has_probation));
+  full.limit(1000);
+  full.evict();
+  CHECK(full.put("b", 10) == kRefused);
+  CHECK(std::ranges::none_of(full.server.shards, has_probation));
 }
 
 TEST_CASE("a value that is larger than maxmemory is refused, and evicts nothing") {

@@ -6,6 +6,7 @@
 
 #include "base/random.h"
 #include "keyspace/eviction/line_filter.h"
+#include "keyspace/eviction/roster.h"
 #include "keyspace/eviction/scattered_lines.h"
 #include "keyspace/table/table.h"
 
@@ -159,23 +160,34 @@ uint32_t Eviction::may_go(const Line& line, uint32_t among) {
 
 // Returns false if the sample is full or its work is used up.
 bool Eviction::add_ranks_of_line(RankSample& sample, const Line& line) {
+  const uint32_t among = candidates(line, {});
+  add_ranks_of_slots(sample, line, reads_entries() ? among : may_go(line, among));
+  return sample.goes_on_after(among != 0 || (reads_entries() && line.present() != 0));
+}
+
+void Eviction::add_ranks_of_slots(RankSample& sample, const Line& line, uint32_t slots) const {
   const Ages now = ages();
   const Ages::Scale& scale = now.scale(sample.bar.ranking);
-  const uint32_t among = candidates(line, {});
-  for_bits(reads_entries() ? among : may_go(line, among), [&](uint32_t i) {
+  for_bits(slots, [&](uint32_t i) {
     const Entry& entry = *entries_.at(line.handles[i]);
     const uint8_t byte = ageless_ > 0 ? byte_from_entry(entry, 0) : line.eviction[i];
     int64_t coldness = counts_hits_ ? scale[now.distance(byte)] : 0;
     if (settings_.order == EvictionOrder::kTtl) coldness = coldness_by_deadline(entry.expiry_ms());
     sample.add(coldness, line.tags[i]);
   });
-  return sample.goes_on_after(among != 0 || (reads_entries() && line.present() != 0));
 }
 
 // If a segment has only a few keys with a TTL, they are as good a sample as scattered ones. Reading
 // its lines in order is much faster.
-void Eviction::add_ranks(RankSample& sample, uint64_t keys) {
+void Eviction::add_ranks(RankSample& sample, uint64_t keys, const Roster* roster) {
   constexpr uint64_t kSparseLinesPerKey = 16;
+  if (roster != nullptr) {
+    return for_scattered(roster->slots(), [&](uint64_t slot) {
+      const Spot spot = roster->at(static_cast<uint32_t>(slot)).spot;
+      if (spot) add_ranks_of_slots(sample, *spot.line, 1u << spot.index);
+      return sample.spend(1);
+    });
+  }
   if (!needs_ttl() || keys * kSparseLinesPerKey > segments_.lines()) {
     return for_scattered_lines(segments_, [&](const Segment& segment, const Line& line) {
       return may_have_candidates(segment) ? add_ranks_of_line(sample, line) : sample.spend(1);
@@ -190,6 +202,7 @@ void Eviction::add_ranks(RankSample& sample, uint64_t keys) {
 }
 
 Eviction::Search Eviction::next(Walk& walk, Victim* victim, std::span<const Spot> except) {
+  if (walk.roster != nullptr) return next_in_roster(walk, victim, except);
   const uint64_t round = segments_.lines();
   const uint64_t lines_max =
       std::min(round, walk.lines_max - std::min(walk.lines_max, walk.passed));
@@ -232,6 +245,37 @@ Eviction::Search Eviction::next(Walk& walk, Victim* victim, std::span<const Spot
   if (fruitless_ < round) return Search::kNotYet;
   fruitless_ = 0;
   return Search::kNone;
+}
+
+// The hand stays on the slot that ends the search, because another key may move into it.
+Eviction::Search Eviction::next_in_roster(Walk& walk, Victim* victim,
+                                          std::span<const Spot> except) {
+  Roster& roster = *walk.roster;
+  const uint64_t slots_max =
+      std::min<uint64_t>(std::min(roster.slots(), kSlotsPerSearch),
+                         walk.lines_max - std::min(walk.lines_max, walk.passed));
+  ageless_ = std::min<uint64_t>(ageless_, roster.slots());
+  fruitless_ = 0;
+  Best best;
+  bool has_met_candidate = false;
+  uint64_t passed = 0;
+  for (; passed < slots_max; passed++) {
+    const auto [segment, spot] = roster.at_hand();
+    if (spot && ageless_ > 0) age_line(spot.line);
+    if (spot && std::ranges::find(except, spot) == except.end()) {
+      has_met_candidate = true;
+      if (choose(walk.bar, segment, spot.line, 1u << spot.index, &best)) break;
+    }
+    ageless_ -= std::min<uint64_t>(ageless_, 1);
+    is_line_aged_ = false;
+    roster.advance();
+  }
+  walk.passed += passed;
+  if (best.victim.segment == nullptr)
+    return passed == roster.slots() && !has_met_candidate ? Search::kNone : Search::kNotYet;
+  *victim = best.victim;
+  is_line_aged_ = false;
+  return Search::kFound;
 }
 
 // ---- one line. True: the search is over.

@@ -18,7 +18,8 @@
 // after a change of maxmemory or the policy, the hand's first round computes each age from the
 // key's entry.
 //
-// The hand skips the keys of maps that have a hand of their own (map_hand.h).
+// The hand skips the keys of maps that have a hand of their own (map_hand.h). If few keys may be
+// evicted, it walks over their roster (roster.h), whose slots then count as lines.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -37,6 +38,7 @@ namespace cobnut {
 
 class Duel;
 class LineFilter;
+class Roster;
 
 // maxmemory-policy is split into this order and `only_expiring`.
 enum class EvictionOrder : uint8_t { kNone, kLru, kLfu, kLrm, kRandom, kTtl };
@@ -81,12 +83,13 @@ class Eviction {
     Bar bar;
     uint64_t lines_max = UINT64_MAX;
     uint64_t passed = 0;  // next() adds the number of lines that the hand passed.
+    Roster* roster = nullptr;
   };
   // Finds the next victim. The caller then removes it, spares it, or asks for another one. The
   // search skips the slots in `except`, which it found earlier in the unchanged table.
   Search next(Walk& walk, Victim* victim, std::span<const Spot> except);
   // Adds the ranks of some candidates to the sample. `keys` estimates how many the shard has.
-  void add_ranks(RankSample& sample, uint64_t keys);
+  void add_ranks(RankSample& sample, uint64_t keys, const Roster* roster);
   // Makes a key that must stay the youngest, so that the hand finds other keys first.
   void spare(const Victim& victim) const;
   // Tells the search that many victims in a row had to be spared. It then reads the entries, which
@@ -103,6 +106,7 @@ class Eviction {
   static constexpr uint32_t kLinesWithKeysMax = 8;   // The search for one victim reads no more.
   static constexpr uint32_t kKeysByDeadline = 10;    // volatile-ttl compares so many keys.
   static constexpr uint32_t kLinesPerSearch = 4096;  // Bounds the time of one call of next().
+  static constexpr uint32_t kSlotsPerSearch = 1024;  // The same for a roster.
   // Reading a line's entries counts as this many lines.
   static constexpr uint32_t kStepsToReadLine = 16;
 
@@ -121,7 +125,9 @@ class Eviction {
   bool needs_ttl() const {
     return settings_.only_expiring || settings_.order == EvictionOrder::kTtl;
   }
+  void add_ranks_of_slots(RankSample& sample, const Line& line, uint32_t slots) const;
   bool add_ranks_of_line(RankSample& sample, const Line& line);
+  Search next_in_roster(Walk& walk, Victim* victim, std::span<const Spot> except);
   LineFilter filter_for(const Bar& bar) const;
   Segment* segment_at_hand();
   uint32_t pass_warm_lines(Segment* segment, const LineFilter& filter, uint64_t lines_max);

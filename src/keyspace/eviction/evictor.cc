@@ -40,16 +40,18 @@ void Evictor::note_new_policies() {
   for (Sweep& sweep : all.of_groups) sweep.forget_bar();
 }
 
+// A survey asks thousands of shards, so one without such keys reads few cache lines.
 uint64_t Evictor::candidates_of_server(const EvictionSettings& settings) const {
-  if (!settings.evicts() || none_to_evict_at_.get() == changes() + 1) return 0;
+  if (!settings.evicts()) return 0;
+  const KeyspaceStats& stats = keyspace_.stats();
+  uint64_t keys = settings.only_expiring ? 0 : stats.keys.get();
+  const uint64_t databases = settings.only_expiring ? parts_.databases_used.get() : 0;
+  for (size_t db = 0; db < databases; db++) keys += stats.databases[db].expiring.get();
+  if (keys == 0 || none_to_evict_at_.get() == changes() + 1) return 0;
   const ShardMaps& maps = parts_.maps;
-  uint64_t keys = keyspace_.stats().keys.get(), passed_over = maps.keys_with_own_hand.get();
-  if (settings.only_expiring) {
-    keys = 0;
-    for (const KeyspaceStats::Database& db : keyspace_.stats().databases) keys += db.expiring.get();
-    passed_over = maps.expiring_with_own_hand.get();
-  }
-  return keys - std::min(keys, passed_over);
+  const Counter& passed_over =
+      settings.only_expiring ? maps.expiring_with_own_hand : maps.keys_with_own_hand;
+  return keys - std::min(keys, passed_over.get());
 }
 
 uint64_t Evictor::candidates(const EvictionSettings& of_server) const {
@@ -70,10 +72,19 @@ bool Evictor::favours_probation(Group group) const {
          parts_.groups.favours_probation(group.map);
 }
 
+bool Evictor::may_have_probation() const { return parts_.groups.may_have_probation(); }
+
+void Evictor::drop_probation() { parts_.groups.drop_all(); }
+
 void Evictor::add_ranks(Group group, RankSample& sample) {
-  if (group.map == kNoMap)
-    return parts_.eviction.add_ranks(sample, candidates_of_server(settings()));
-  MapHand::add_ranks(search_in(group, sample.bar.ranking, false), sample);
+  const uint64_t work_before = sample.work_max;
+  if (group.map == kNoMap) {
+    parts_.eviction.add_ranks(sample, candidates_of_server(settings()),
+                              parts_.rosters.for_search(group));
+  } else {
+    MapHand::add_ranks(search_in(group, sample.bar.ranking, false), sample);
+  }
+  lines_searched_ += work_before - sample.work_max;
 }
 
 // A search may end without a round, if no key may go or only spared ones are left.
@@ -143,7 +154,8 @@ EvictResult Evictor::evict_hot_key(MapNumber map, std::span<const Position> spar
   MapHand::Sample sample;
   for (uint64_t named = 0; named < hot_most && named <= spared.size();) {
     const std::span<MapHand::Candidate> coldest_first = hand.search(search, sample);
-    sweeps_.count_lines({map}, hand.lines_of_last_search(), parts_.segments.lines());
+    lines_searched_ += hand.lines_of_last_search();
+    sweeps_.count_lines({map}, hand.lines_of_last_search(), search.lines_of_round());
     for (const MapHand::Candidate& candidate : coldest_first) {
       Table& t = *static_cast<Table*>(candidate.segment->owner);
       const Found found = t.found_at(candidate.spot);
@@ -186,16 +198,18 @@ MapHand::Search Evictor::search_in(Group group, Ranking ranking, bool is_at_bar)
                                       : parts_.maps.stats(map).candidates.get(),
           .tick = sweeps_.tick_of(map),
           .bar = bar,
-          .demotes = group.demotes};
+          .demotes = group.demotes,
+          .roster = parts_.rosters.for_search(group)};
 }
 
 std::span<MapHand::Candidate> Evictor::find_in_map(const MapHand::Search& search, bool is_at_bar,
                                                    size_t wanted, MapHand::Sample& sample) {
   const Group group{search.map, search.demotes};
-  const uint64_t lines = parts_.segments.lines();
+  const uint64_t lines = search.lines_of_round();
   if (is_at_bar && sweeps_.lines_to_sweep(group, lines) == 0) return {};
   MapHand& hand = parts_.hands[search.map];
   const std::span<MapHand::Candidate> found = hand.search(search, sample);
+  lines_searched_ += hand.lines_of_last_search();
   if (!is_at_bar) return found;
   const auto at_bar = static_cast<size_t>(std::ranges::count_if(
       found, [&](const MapHand::Candidate& each) { return each.rank >= search.bar.least_rank; }));
@@ -288,8 +302,10 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared, bo
   const EvictionSettings& rule = parts_.eviction.settings();
   if (!rule.evicts() || none_to_evict_at_.get() == changes() + 1) return EvictResult::kNone;
   note_need();
+  const bool uses_probation = parts_.groups.follow_duel(kNoMap);
+  if (parts_.rosters.members({}) == 0) return EvictResult::kNone;
   const KeyGroups::Choice choice =
-      parts_.groups.follow_duel(kNoMap)
+      uses_probation
           ? parts_.groups.choose(kNoMap, {candidates_of_server(rule), bytes_of_server()}, spared)
           : KeyGroups::Choice();
   if (choice.victim) {
@@ -297,14 +313,16 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared, bo
     count_victim_of_server(false);
     return EvictResult::kYes;
   }
-  Eviction::Walk walk{.bar = {.ranking = choice.ranking}};
-  if (!is_at_bar) return evict_by_hand(walk, spared);
-  const uint64_t lines = parts_.segments.lines();
-  walk.lines_max = sweeps_.lines_to_sweep({}, lines);
-  if (walk.lines_max == 0) return EvictResult::kNone;
-  if (const Bar bar = sweeps_.of({}).bar(); bar.exists()) walk.bar = bar;
+  Eviction::Walk walk{.bar = {.ranking = choice.ranking}, .roster = parts_.rosters.for_search({})};
+  const uint64_t lines = walk.roster != nullptr ? walk.roster->slots() : parts_.segments.lines();
+  if (is_at_bar) {
+    walk.lines_max = sweeps_.lines_to_sweep({}, lines);
+    if (walk.lines_max == 0) return EvictResult::kNone;
+    if (const Bar bar = sweeps_.of({}).bar(); bar.exists()) walk.bar = bar;
+  }
   const EvictResult evicted = evict_by_hand(walk, spared);
-  sweeps_.count_lines({}, walk.passed, lines);
+  lines_searched_ += walk.passed;
+  if (is_at_bar) sweeps_.count_lines({}, walk.passed, lines);
   return evicted;
 }
 
@@ -378,9 +396,11 @@ bool Evictor::evict_if_allowed(int db, const Key& key) {
   return true;
 }
 
+// With many shards, the empty tables could fill the memory before background work retires them.
 void Evictor::take_out(Table& t, const Key& key, const Found& found) {
   const bool is_expired = keyspace_.reader(t.db()).is_expired(*found.entry);
   keyspace_.drop(t, key, found, is_expired ? Event::kExpired : Event::kEvicted);
+  if (t.keys() == 0 && settings().limited) keyspace_.retire_table(t.db());
 }
 
 void Evictor::note_weight(int db, const Entry& entry, uint64_t bytes) {

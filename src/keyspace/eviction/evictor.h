@@ -42,6 +42,8 @@ class Evictor {
   bool evict_oversized(MapNumber map, std::span<const Position> spared);
   void add_ranks(Group group, RankSample& sample);
   bool favours_probation(Group group) const;
+  // Counts the work of all searches and surveys in this shard, in lines that they passed.
+  uint64_t lines_searched() const { return lines_searched_; }
 
   // -- Eviction within this shard alone, for when no shard finds a key at the bar (R5).
   // Evicts the least valuable key, except from maps that have a limit of their own.
@@ -49,6 +51,10 @@ class Evictor {
   // Evicts from the largest of these maps that has an evictable key. A large map loses up to three
   // keys. REQUIRES: each map has a hand of its own (map_table.h).
   EvictResult evict_from_maps(MapSet maps, std::span<const Position> spared = {});
+
+  // The memory of probation is the last that a shard can free. Any thread may call the first.
+  bool may_have_probation() const;
+  void drop_probation();
 
   // Returns an upper bound for the number of keys that evict() could remove. Any thread may call
   // it.
@@ -67,7 +73,7 @@ class Evictor {
 
   // -- ColdValues calls these too.
   // Describes a search for the hand of a map. With `is_at_bar`, the ranking of the group's bar
-  // replaces `ranking`.
+  // replaces `ranking`. The result is valid until a key changes.
   MapHand::Search search_in(Group group, Ranking ranking, bool is_at_bar) const;
   // Runs the search and returns the evictable keys that it found, the coldest first. The caller
   // evicts at most `wanted` of them.
@@ -96,7 +102,8 @@ class Evictor {
   ShardSweeps& sweeps_;
   int64_t evicted_ms_ = INT64_MIN / 2;  // Monotonic time at which note_need() last told the sweep.
   uint64_t search_began_at_ = 0;  // Value of changes() when the current search of all keys began.
-  bool searches_again_ = false;   // A key changed during the last search, so it is repeated.
+  uint64_t lines_searched_ = 0;
+  bool searches_again_ = false;  // A key changed during the last search, so it is repeated.
   // Holds changes() + 1 if a search of all keys found nothing to evict. No search is made again
   // until a key changes.
   Counter none_to_evict_at_;

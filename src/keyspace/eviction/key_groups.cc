@@ -85,6 +85,11 @@ void KeyGroups::drop_needless() {
 
 // ---- for eviction and demotion
 
+void KeyGroups::drop_all() {
+  probations_.clear();
+  may_have_probation_.store(false, std::memory_order_relaxed);
+}
+
 bool KeyGroups::follow_duel(MapNumber group) {
   Duel* const duel = duel_of(group);
   if (duel == nullptr) return false;
@@ -109,8 +114,10 @@ KeyGroups::Choice KeyGroups::choose(MapNumber group, GroupSize size,
 Probation& KeyGroups::fit_probation(MapNumber group, uint64_t keys) {
   if (group >= probations_.size()) probations_.resize(size_t{group} + 1);
   std::unique_ptr<Probation>& probation = probations_[group];
-  if (!probation || probation->is_too_large_for(keys) || probation->is_too_small_for(keys))
+  if (!probation || probation->is_too_large_for(keys) || probation->is_too_small_for(keys)) {
     probation = std::make_unique<Probation>(keys, parts_.table_bytes);
+    may_have_probation_.store(true, std::memory_order_relaxed);
+  }
   return *probation;
 }
 

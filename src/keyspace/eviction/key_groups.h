@@ -7,6 +7,7 @@
 // Owner: the thread that holds the shard. Readers may call note_miss() and note_sampled_hit().
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <span>
 #include <vector>
@@ -47,6 +48,8 @@ class KeyGroups {
   // evicted. `spared` holds the sorted positions of keys that must not be chosen.
   Choice choose(MapNumber group, GroupSize size, std::span<const Position> spared = {});
   bool favours_probation(MapNumber group) const;
+  bool may_have_probation() const { return may_have_probation_.load(std::memory_order_relaxed); }
+  void drop_all();
 
  private:
   MapNumber group_of(MapNumber map) const;
@@ -63,6 +66,7 @@ class KeyGroups {
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
   std::vector<std::unique_ptr<Probation>> probations_;  // indexed by group
+  std::atomic<bool> may_have_probation_{false};         // any thread reads it
 };
 
 }  // namespace cobnut

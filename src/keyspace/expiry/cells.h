@@ -13,6 +13,10 @@
 // items are fired at once (Wheel::renew). Otherwise keys with a short TTL would fill the wheel with
 // stale items until the keys with a long TTL expire.
 //
+// With maxmemory, a segment frees its ticks when it loses its last key with a deadline. Its items
+// are then stale, and go as soon as they are half of the wheel (Wheel::drop_stale). Otherwise the
+// timers of removed keys would take the room of evictable keys, until none is left to evict.
+//
 // Cost: 256 bytes for a segment that has TTLs (0.4 bytes a key), and one item for 8 to 12 keys.
 #pragma once
 

@@ -29,6 +29,23 @@ bool Table::reserve_armed(Segment* segment) {
   return true;
 }
 
+// Without maxmemory the ticks stay, because the next key with a TTL can use them and their items.
+void Table::drop_timed_key(Segment* segment) {
+  DEBUG_ASSERT(segment->timed > 0);
+  if (--segment->timed > 0 || segment->armed == kNoHandle || !parts_.eviction.settings().limited)
+    return;
+  const WheelTick* const ticks = armed_ticks(segment);
+  const auto unarmed = static_cast<size_t>(std::count(ticks, ticks + kCells, WheelTick{0}));
+  parts_.wheel.note_stale(kCells - unarmed);
+  parts_.entries.pool().release(std::exchange(segment->armed, kNoHandle));
+}
+
+bool Table::is_armed_for(Position start, WheelTick tick) const {
+  const SegmentRef ref = leaf(start);
+  return ref && ref.segment()->armed != kNoHandle &&
+         armed_ticks(ref.segment())[cell_of(start, ref.depth())] == tick;
+}
+
 [[gnu::noinline]] bool Table::arm(Position position, int64_t deadline_ms) {
   Segment* segment = leaf(position).segment();
   ASSERT(segment != nullptr);
@@ -76,12 +93,10 @@ uint32_t expiring_near_cell(SegmentRef ref, uint32_t cell, Spot* spots) {
 }  // namespace
 
 void Table::fire(Position start, WheelTick tick, int64_t now_ms, const OnExpired& on_expired) {
+  if (!is_armed_for(start, tick)) return;
   const SegmentRef ref = leaf(start);
-  if (!ref || ref.segment()->armed == kNoHandle) return;
   const uint32_t cell = cell_of(start, ref.depth());
-  WheelTick& armed = armed_ticks(ref.segment())[cell];
-  if (armed != tick) return;  // stale
-  armed = 0;
+  armed_ticks(ref.segment())[cell] = 0;
   charge();
   Spot spots[kCandidatesMax];
   const uint32_t count = expiring_near_cell(ref, cell, spots);

@@ -229,9 +229,23 @@ size_t Wheel::take_from_heap(FiredItem* out, size_t limit) {
     heap_.pop_back();
   }
   items_ -= taken;
+  shrink_heap();
+  return taken;
+}
+
+void Wheel::drop_stale(const std::function<bool(uint64_t item, WheelTick tick)>& is_stale) {
+  stale_ = 0;
+  is_mostly_stale_ = false;
+  if (items_ > heap_.size()) return renew();
+  std::erase_if(heap_, [&](const HeapItem& each) { return is_stale(each.item, each.tick); });
+  std::make_heap(heap_.begin(), heap_.end());
+  items_ = heap_.size();
+  shrink_heap();
+}
+
+void Wheel::shrink_heap() {
   if (heap_.empty() || heap_.capacity() > 2 * (heap_.size() + kHeapGrowthMin))
     set_heap_capacity(heap_.size());
-  return taken;
 }
 
 // All its items fire next.

@@ -73,6 +73,14 @@ class Wheel {
   // Purges stale items, by making nearly every item fire once, whether it is due or not. The caller
   // adds again those that it still needs.
   void renew();
+  // Counts items that the caller no longer needs. drop_stale() is due when they are half of all.
+  void note_stale(size_t items) {
+    stale_ += items;
+    is_mostly_stale_ = stale_ > 0 && 2 * stale_ >= items_;
+  }
+  bool is_mostly_stale() const { return is_mostly_stale_; }
+  // Removes the stale items at once if all items are in the heap. Otherwise it calls renew().
+  void drop_stale(const std::function<bool(uint64_t item, WheelTick tick)>& is_stale);
   // Returns 0 or 1, and renew() flips it. An item that was added under the previous generation is
   // stale.
   uint32_t generation() const { return generation_; }
@@ -105,6 +113,7 @@ class Wheel {
   size_t take_from_heap(FiredItem* out, size_t limit);
   void detach_heap();
   void set_heap_capacity(size_t items);
+  void shrink_heap();
   WheelTick passed_tick(int64_t now_ms) const;
   int64_t ms_of(WheelTick tick) const { return origin_ms_ + int64_t{tick} * kWheelTickMs; }
   void place(WheelTick tick, uint64_t item);
@@ -124,6 +133,7 @@ class Wheel {
   // The current tick. All earlier ticks are finished, and items that are added for this or an
   // earlier tick go into its slot on level 0.
   WheelTick now_ = 0;
+  bool is_mostly_stale_ = false;
   size_t items_ = 0;
   std::vector<HeapItem> heap_;
   Chunk* due_ = nullptr;  // items taken out of their slot, which fire next
@@ -139,6 +149,7 @@ class Wheel {
   // How many slots, over all levels, have been emptied since the last renewal or restart. The
   // remaining slots may still hold items from before it.
   uint32_t renewed_ = kLevels * kSlots;
+  size_t stale_ = 0;                              // sum of note_stale() since the last drop_stale()
   uint64_t occupied_[kLevels][kSlots / 64] = {};  // one bit for each slot that is not empty
   std::unique_ptr<Level> levels_[kLevels];        // nullptr for a level without items
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "keyspace/eviction/roster.h"
 #include "keyspace/eviction/scattered_lines.h"
 #include "keyspace/table/table.h"
 
@@ -98,30 +99,83 @@ Segment* MapHand::segment_at_hand(const Search& search) {
     if (segment_ < segments.count(segment_class)) return segments.at(segment_class, segment_);
     if (++class_ < kSegmentClasses) continue;
     class_ = 0;
-    round_ = static_cast<uint8_t>((round_ + 1) % kHandRounds);
-    if (search.spares_stubs && !finds_only_stubs()) fruitless_rounds_++;
+    note_round(search);
   }
 }
 
+void MapHand::note_round(const Search& search) {
+  round_ = static_cast<uint8_t>((round_ + 1) % kHandRounds);
+  if (search.spares_stubs && !finds_only_stubs()) fruitless_rounds_++;
+}
+
+uint64_t MapHand::Search::lines_of_round() const {
+  return roster != nullptr ? roster->slots() : segments.lines();
+}
+
 void MapHand::add_ranks(const Search& search, RankSample& sample) {
-  for_scattered_lines(search.segments, [&](const Segment& segment, Line& line) {
-    const uint32_t slots = may_hold(segment, search) ? slots_to_read(line, search.demotes) : 0;
+  const auto add_slots = [&](Line& line, uint32_t slots) {
     for_bits(slots, [&](uint32_t i) { prefetch(search.entries.at(line.handles[i])); });
     for_bits(slots, [&](uint32_t i) {
       const Entry& entry = *search.entries.at(line.handles[i]);
       if (is_candidate(entry, search))
         sample.add(coldness_of(search, entry, line.eviction[i]), line.tags[i]);
     });
+  };
+  if (search.roster != nullptr) {
+    return for_scattered(search.roster->slots(), [&](uint64_t slot) {
+      const Spot spot = search.roster->at(static_cast<uint32_t>(slot)).spot;
+      if (spot) add_slots(*spot.line, 1u << spot.index);
+      return sample.spend(1);
+    });
+  }
+  for_scattered_lines(search.segments, [&](const Segment& segment, Line& line) {
+    const uint32_t slots = may_hold(segment, search) ? slots_to_read(line, search.demotes) : 0;
+    add_slots(line, slots);
     return sample.goes_on_after(slots != 0);
   });
 }
 
+std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& sample) {
+  passed_ = 0;
+  const size_t found = search.roster != nullptr ? collect_in_roster(search, sample)
+                                                : collect_in_table(search, sample);
+  if (search.spares_stubs && found > 0) fruitless_rounds_ = 0;
+  const std::span<Candidate> coldest_first(sample.data(), found);
+  std::ranges::sort(coldest_first, std::greater(), &Candidate::rank);
+  return coldest_first;
+}
+
+// The search makes at most one round, so it meets no key twice. It ranks the keys afterwards, so
+// that the cache misses of their entries overlap.
+size_t MapHand::collect_in_roster(const Search& search, Sample& sample) {
+  Roster& roster = *search.roster;
+  const uint64_t wanted = std::min<uint64_t>(kSampleKeys, search.candidates);
+  const auto entry_at = [&](Spot spot) {
+    return search.entries.at(spot.line->handles[spot.index]);
+  };
+  size_t found = 0;
+  for (; found < wanted && passed_ < std::min(roster.slots(), kLinesPerSearch); passed_++) {
+    const auto [segment, spot] = roster.at_hand();
+    if (roster.advance()) note_round(search);
+    if (!spot || (search.spares_stubs && entry_at(spot)->is_cold())) continue;
+    prefetch(entry_at(spot));
+    sample[found++] = {segment, spot, 0};
+  }
+  for (Candidate& candidate : std::span(sample.data(), found)) {
+    const auto [line, index] = candidate.spot;
+    const Entry& entry = *entry_at(candidate.spot);
+    DEBUG_ASSERT(is_candidate(entry, search));
+    candidate.rank =
+        search.bar.rank(coldness_of(search, entry, line->eviction[index]), line->tags[index]);
+  }
+  return found;
+}
+
 // The search stops when it has met every candidate, so it meets none twice, unless a wrong mark
 // hides one or their number is too high.
-std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& sample) {
+size_t MapHand::collect_in_table(const Search& search, Sample& sample) {
   size_t found = 0;
   uint64_t lines = 0;
-  passed_ = 0;
   const auto goes_on = [&] { return found < std::min<uint64_t>(kSampleKeys, search.candidates); };
   const auto look_at = [&](Segment* segment, Line& line, MapSet& seen, bool skips_marked) {
     const uint32_t slots = slots_to_read(line, skips_marked);
@@ -154,10 +208,7 @@ std::span<MapHand::Candidate> MapHand::search(const Search& search, Sample& samp
     segment_++;
     line_ = 0;
   }
-  if (search.spares_stubs && found > 0) fruitless_rounds_ = 0;
-  const std::span<Candidate> coldest_first(sample.data(), found);
-  std::ranges::sort(coldest_first, std::greater(), &Candidate::rank);
-  return coldest_first;
+  return found;
 }
 
 }  // namespace cobnut

@@ -5,7 +5,8 @@
 //
 // Only a key's entry says which map it is in, so the hand reads all entries of a line. After
 // passing a whole segment, it records there which maps have no key in it, and then skips it for
-// those maps.
+// those maps. If the map is a small share of the shard, the hand walks over its roster instead
+// (roster.h), whose slots then count as lines.
 //
 // An entry has the time of its last use in whole seconds. The key's eviction byte breaks ties
 // within a second, because it holds the tick of the map's clock at that use (usage.h). While
@@ -54,6 +55,9 @@ class MapHand {
     bool demotes = false;
     // If set, keys with cold values are not chosen, and `candidates` may be too high.
     bool spares_stubs = false;
+    Roster* roster = nullptr;
+
+    uint64_t lines_of_round() const;
   };
   // Collects candidates in `sample`, and returns them with the coldest first. A search that takes
   // too long ends with fewer than ten, or none, and the next search continues from there.
@@ -72,6 +76,10 @@ class MapHand {
   static constexpr uint32_t kLinesPerSearch = 2048;  // limits a search to about 100 us
 
   Segment* segment_at_hand(const Search& search);
+  void note_round(const Search& search);
+  // These two return the number of candidates that they put into the sample.
+  size_t collect_in_table(const Search& search, Sample& sample);
+  size_t collect_in_roster(const Search& search, Sample& sample);
 
   uint32_t segment_ = 0, line_ = 0;  // together with class_, the line that the hand reads next
   uint32_t passed_ = 0;

@@ -179,6 +179,7 @@ Rebuild::Fit Rebuild::fit(Position base, uint32_t depth, SegmentClass segment_cl
 bool Rebuild::arm_cells(Segment* segment, const Item* begin, const Item* end) {
   for (const Item* item = begin; item != end; item++) {
     if (item->tick == 0) continue;
+    segment->timed++;
     if (!table_.reserve_armed(segment)) return false;
     WheelTick& armed = table_.armed_ticks(segment)[cell_of(item->position, segment->depth)];
     if (armed == 0 || item->tick < armed) armed = item->tick;

@@ -30,10 +30,10 @@
 //         | header | home 0 | home 1 | ... | home H-1 | stash 0 | ... | stash 3 |
 //         +--------+--------+--------+-----+----------+---------+-----+---------+
 //
-//   header, byte  0       8      16      20      24     26      27      28           32       64
-//                 +-------+------+-------+-------+------+-------+-------+------------+--------+
-//                 | owner | base | index | armed | keys | depth | class | lacks_maps | unused |
-//                 +-------+------+-------+-------+------+-------+-------+------------+--------+
+//   header, byte  0       8      16      20      24     26      27      28           32      34
+//                 +-------+------+-------+-------+------+-------+-------+------------+-------+---
+//                 | owner | base | index | armed | keys | depth | class | lacks_maps | timed |
+//                 +-------+------+-------+-------+------+-------+-------+------------+-------+---
 //
 //   class   lines   H  slots  bytes
 //   kTiny      32  27    310   2048  only as a table's sole segment, with over 256 shards
@@ -191,6 +191,7 @@ struct alignas(64) Segment {
   uint8_t depth;  // number of leading position bits that all its keys share
   SegmentClass segment_class;
   uint32_t lacks_maps;  // one bit for each map that is known to have no key here (map_hand.h)
+  uint16_t timed;       // number of keys that have kTtlBit
 
   uint32_t homes() const { return homes_of(segment_class); }
   Line* lines() { return reinterpret_cast<Line*>(this + 1); }  // the home lines, then the stash
@@ -266,6 +267,7 @@ struct Spot {
   Line* line = nullptr;
   uint32_t index = 0;
   explicit operator bool() const { return line != nullptr; }
+  bool operator==(const Spot&) const = default;
   // Sets the eviction byte to change(byte). Readers that share the shard may do so concurrently,
   // and one of their changes may be lost. An unchanged byte is not written, so that all cores keep
   // their copies of the cache line.

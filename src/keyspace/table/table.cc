@@ -276,6 +276,22 @@ std::pair<Found, Position> Table::find_by_bits(Position bits, Position mask) con
   return result;
 }
 
+std::pair<Segment*, Spot> Table::place_of(Position bits) const {
+  Segment* const segment = leaf(bits).segment();
+  const auto [home, tag] = probe(bits);
+  const uint32_t own = home->matches(tag) & home->own();
+  const uint32_t guests = home[1].matches(tag) & home[1].guests();
+  if (home->hints() == 0 && std::has_single_bit(own | guests << kLineSlots)) {
+    const auto index = static_cast<uint32_t>(std::countr_zero(own | guests));
+    const Spot spot{own != 0 ? home : home + 1, index};
+    DEBUG_ASSERT(found_at(spot).slot == find_by_bits(bits, kPlacingMask).first.slot);
+    return {segment, spot};
+  }
+  const Found found = find_by_bits(bits, kPlacingMask).first;
+  DEBUG_ASSERT(static_cast<bool>(found));
+  return {segment, found ? Spot::of(found.slot) : Spot{}};
+}
+
 // Finds a key's slot by the handle of its entry. REQUIRES: the key is in the table.
 Found Table::locate(Position position, Handle handle) const {
   const SegmentRef ref = leaf(position);
@@ -341,6 +357,7 @@ bool Table::insert(Position position, Handle handle, Found* found) {
   keys_++;
   slot_keys_[root_index(position)]++;
   if (!expires) return true;
+  if (spot) ref.segment()->timed++;  // A rebuilt segment has counted the key.
   if (entry->has_expiry()) expiring_keys_++;
   if (entry->has_expiring_fields()) [[unlikely]]
     count_expiring_hash(1);
@@ -377,19 +394,26 @@ void Table::replace(Found* found, Handle handle) {
   found->entry = parts_.entries.at(handle);
 }
 
-void Table::note_expiry(const Found& found, bool had_expiry) {
+void Table::note_expiry(Position position, const Found& found, bool had_expiry) {
   const Spot spot = Spot::of(found.slot);
   uint8_t& eviction = spot.line->eviction[spot.index];
   const bool has_timer = parts_.maps.has_timer(*found.entry);
-  eviction = static_cast<uint8_t>((eviction & ~kTtlBit) | (has_timer ? kTtlBit : 0));
   expiring_keys_ += found->has_expiry();
   expiring_keys_ -= had_expiry;
+  if (has_timer == ((eviction & kTtlBit) != 0)) return;
+  eviction ^= kTtlBit;
+  Segment* const segment = leaf(position).segment();
+  if (has_timer) {
+    segment->timed++;
+  } else {
+    drop_timed_key(segment);
+  }
 }
 
 void Table::set_members_expire(const Found& found, bool do_expire) {
   const Entry before = found->header();
   parts_.entries.set_members_expire(handle_of(found), do_expire);
-  note_expiry(found, found->has_expiry());
+  note_expiry(parts_.entries.position_of(handle_of(found)), found, found->has_expiry());
   note_field_ttls(before, *found.entry);
 }
 
@@ -404,6 +428,7 @@ void Table::erase(Position position, const Found& found) {
   if (spot.line->eviction[spot.index] & kTtlBit) {
     if (found->has_expiry()) expiring_keys_--;
     if (found->has_expiring_fields()) count_expiring_hash(-1);
+    drop_timed_key(ref.segment());
   }
   clear_key(ref, position, spot);
   ref.segment()->keys--;

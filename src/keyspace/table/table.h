@@ -99,6 +99,9 @@ class alignas(64) Table final : public SegmentOwner {
   // Finds a key for which (position & mask) == bits, and returns it with its full position. It may
   // miss the key if the mask leaves out bits that choose the key's segment, line or tag.
   std::pair<Found, Position> find_by_bits(Position bits, Position mask) const;
+  // Finds a key by the bits of its position in kPlacingMask, and seldom reads an entry for that.
+  // REQUIRES: the table has such a key.
+  std::pair<Segment*, Spot> place_of(Position bits) const;
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;
@@ -119,7 +122,7 @@ class alignas(64) Table final : public SegmentOwner {
   // timer, and returns false if memory runs out. `had_expiry` says whether the key itself had a TTL
   // before the change.
   bool arm(Position position, int64_t deadline_ms);
-  void note_expiry(const Found& found, bool had_expiry);
+  void note_expiry(Position position, const Found& found, bool had_expiry);
   // Records whether some member of the key's collection may have a deadline. Call arm() first.
   void set_members_expire(const Found& found, bool do_expire);
   // Keeps FieldTtlCounts::hashes when `entry` takes the place of `before`.
@@ -165,6 +168,8 @@ class alignas(64) Table final : public SegmentOwner {
   // has expired, and returns true if the entry still exists.
   using OnExpired = std::function<bool(Position position, const Found& found)>;
   void fire(Position cell_start, WheelTick tick, int64_t now_ms, const OnExpired& on_expired);
+  // Returns false if the wheel's item for this cell and tick is stale.
+  bool is_armed_for(Position cell_start, WheelTick tick) const;
 
   // -- walks
   using Visit = std::function<void(const Entry& entry)>;
@@ -222,6 +227,7 @@ class alignas(64) Table final : public SegmentOwner {
   WheelTick tick_of(int64_t deadline_ms) const;
   uint32_t* armed_ticks(const Segment* segment) const;
   bool reserve_armed(Segment* segment);
+  void drop_timed_key(Segment* segment);
 
   // A lookup reads only the first cache line of this object, which ends with parts_.last.
   int db_;

@@ -1,0 +1,242 @@
+#include "keyspace/eviction/roster.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "keyspace/expiry/cells.h"
+#include "keyspace/keyspace_parts.h"
+
+namespace cobnut {
+namespace {
+
+constexpr uint64_t kFreeRosterSlot = 0;
+constexpr uint32_t kRosterSlotsMin = 4;
+constexpr size_t kRosterNodeBytes = sizeof(Roster) + sizeof(void*);  // with the link of the list
+
+// An item has the format of the expiry wheel's items.
+uint64_t roster_item(const Table& table, Position position) {
+  return wheel_item(position & kPlacingMask, table.id());
+}
+
+}  // namespace
+
+// ---- one roster
+
+Roster::Roster(Group group, const std::vector<Table*>& tables, size_t& account)
+    : tables_(tables), account_(account), group_(group) {
+  account_ += kRosterNodeBytes;
+  resize(kRosterSlotsMin);
+}
+
+Roster::~Roster() { account_ -= kRosterNodeBytes + slots_ * sizeof(uint64_t); }
+
+// The order of the items does not depend on the number of slots, so a resize keeps the hand's
+// place.
+uint32_t Roster::first_slot_of(uint64_t item) const {
+  return static_cast<uint32_t>((item * 0x9e3779b97f4a7c15 >> 32) * slots_ >> 32);
+}
+
+// Returns the slot that has the item, or else the free slot where it belongs.
+uint32_t Roster::slot_of_item(uint64_t item) const {
+  uint32_t slot = first_slot_of(item);
+  while (items_[slot] != item && items_[slot] != kFreeRosterSlot) slot = (slot + 1) & (slots_ - 1);
+  return slot;
+}
+
+void Roster::resize(uint32_t slots) {
+  DEBUG_ASSERT(std::has_single_bit(slots) && size_ < slots);
+  const auto old_items = std::exchange(items_, std::make_unique<uint64_t[]>(slots));
+  const uint32_t old_slots = std::exchange(slots_, slots);
+  account_ += slots * sizeof(uint64_t) - old_slots * sizeof(uint64_t);
+  if (old_slots > 0) hand_ = static_cast<uint32_t>(uint64_t{hand_} * slots / old_slots);
+  for (uint32_t slot = 0; slot < old_slots; slot++)
+    items_[slot_of_item(old_items[slot])] = old_items[slot];
+}
+
+void Roster::add(const Table& table, Position position) {
+  const uint64_t item = roster_item(table, position);
+  uint64_t& slot = items_[slot_of_item(item)];
+  if (slot == item) return;
+  slot = item;
+  if (++size_ > slots_ / 4 * 3) resize(2 * slots_);
+}
+
+// Later items move back into the hole, unless that would put them before their first slot.
+void Roster::remove(const Table& table, Position position) {
+  const uint32_t mask = slots_ - 1;
+  uint32_t hole = slot_of_item(roster_item(table, position));
+  if (items_[hole] == kFreeRosterSlot) return;
+  for (uint32_t at = (hole + 1) & mask; items_[at] != kFreeRosterSlot; at = (at + 1) & mask) {
+    if (((at - first_slot_of(items_[at])) & mask) < ((at - hole) & mask)) continue;
+    items_[hole] = items_[at];
+    hole = at;
+  }
+  items_[hole] = kFreeRosterSlot;
+  if (--size_ < slots_ / 4 && slots_ > kRosterSlotsMin) resize(slots_ / 2);
+}
+
+Roster::Member Roster::at(uint32_t slot) const {
+  const uint64_t item = items_[slot];
+  if (item == kFreeRosterSlot) return {};
+  const auto [segment, spot] = tables_[item_table(item)]->place_of(item_start(item));
+  return {segment, spot};
+}
+
+bool Roster::advance() {
+  constexpr uint32_t kSlotsAhead = 6;  // The line of this slot's key is prefetched.
+  hand_ = (hand_ + 1) & (slots_ - 1);
+  if (const uint64_t item = items_[(hand_ + kSlotsAhead) & (slots_ - 1)]; item != kFreeRosterSlot) {
+    const Line* const home = tables_[item_table(item)]->probe(item_start(item)).home;
+    prefetch(home);
+    prefetch(home + 1);
+  }
+  return hand_ == 0;
+}
+
+// ---- which groups have a roster
+
+uint64_t ShardRosters::expiring_in_tables() const {
+  uint64_t keys = 0;
+  for (const Table* table : parts_.table_by_id) {
+    if (table != nullptr) keys += table->expiring_keys();
+  }
+  return keys;
+}
+
+uint64_t ShardRosters::members(Group group) const {
+  const ShardMaps& maps = parts_.maps;
+  if (group.demotes) return maps.weight(group.map).tierable;
+  if (group.map != kNoMap) return maps.stats(group.map).candidates.get();
+  if (parts_.eviction.settings().only_expiring)
+    return expiring_in_tables() - maps.expiring_with_own_hand.get();
+  return keyspace_.stats().keys.get() - maps.keys_with_own_hand.get();
+}
+
+// The lookup of a member costs about as much as reading 8 entries, or as passing 8 lines with 8
+// keys each. A roster stays until its group has twice the share at which it began.
+bool ShardRosters::is_small(Group group) const {
+  constexpr uint64_t kEntriesPerMember = 8, kKeysPerMember = 64;
+  constexpr uint64_t kMembersMax = 3 << 16;  // They fill 2 MiB, so a resize takes milliseconds.
+  const uint64_t count = members(group), keys = keyspace_.stats().keys.get();
+  uint64_t entries = keys;  // A round over the table would read so many.
+  if (group.demotes) entries -= parts_.maps.weight(group.map).cold;
+  if (group.map == kNoMap && parts_.eviction.settings().only_expiring)
+    entries = count + parts_.maps.expiring_with_own_hand.get();
+  const uint64_t most =
+      std::min(std::max(entries / kEntriesPerMember, keys / kKeysPerMember), kMembersMax / 2);
+  return count <= (keeps(group) ? 2 * most : most);
+}
+
+Roster* ShardRosters::find(Group group) {
+  for (Roster& roster : rosters_) {
+    if (roster.group_.index() == group.index()) return &roster;
+  }
+  return nullptr;
+}
+
+Roster& ShardRosters::begin(Group group) {
+  kept_ |= bit_of(group);
+  return rosters_.emplace_front(group, parts_.table_by_id, parts_.table_bytes);
+}
+
+void ShardRosters::release(Group group) {
+  rosters_.remove_if([&](const Roster& roster) { return roster.group_.index() == group.index(); });
+}
+
+void ShardRosters::drop(Group group) {
+  kept_ &= ~bit_of(group);
+  release(group);
+}
+
+void ShardRosters::drop_all() {
+  kept_ = 0;
+  rosters_.clear();
+}
+
+Roster* ShardRosters::for_search(Group group) {
+  if (!is_small(group) || parts_.maps.is_reassigning()) {
+    if (keeps(group)) drop(group);
+    return nullptr;
+  }
+  Roster* const roster = keeps(group) ? find(group) : &begin(group);
+  if (roster == nullptr || roster->is_complete_) return roster;
+  fill_some(*roster);
+  if (!roster->is_complete_) return nullptr;
+  if (roster->size() > 0) return roster;
+  release(group);
+  return nullptr;
+}
+
+// The walk ends early when it has found as many members as the group counts.
+void ShardRosters::fill_some(Roster& roster) {
+  constexpr uint32_t kSegmentsPerStep = 8;  // at most 7,360 keys
+  const uint64_t wanted = members(roster.group_);
+  const Position first = Position{keyspace_.first_slot()} << kHashBits;
+  const auto has_all = [&] {
+    return roster.size() >= wanted || roster.walk_table_ >= parts_.table_by_id.size();
+  };
+  for (uint32_t steps = 0; steps < kSegmentsPerStep && !has_all(); steps++) {
+    const Table* const table = parts_.table_by_id[roster.walk_table_];
+    const auto add_member = [&](Found found) {
+      if (is_member(roster.group_, *found.entry))
+        roster.add(*table, parts_.entries.position_of(*found.slot));
+    };
+    const Position from = std::max(roster.walk_from_, first);
+    roster.walk_from_ = table == nullptr ? 0 : table->visit_segment(from, add_member);
+    if (roster.walk_from_ == 0) roster.walk_table_++;
+  }
+  roster.is_complete_ = has_all();
+}
+
+// ---- which keys are members
+
+MapNumber ShardRosters::group_of(const Entry& entry) const {
+  return (parts_.maps.table().sets().own_hand & map_bit(entry.map())) != 0 ? entry.map() : kNoMap;
+}
+
+bool ShardRosters::is_member(Group group, const Entry& entry) const {
+  if (group_of(entry) != group.map) return false;
+  if (group.demotes) return parts_.entries.is_tierable(entry);
+  const MapPolicy& policy = parts_.maps.table()[group.map];
+  const EvictionSettings rule = group.map == kNoMap
+                                    ? parts_.eviction.settings()
+                                    : EvictionSettings{policy.order, policy.only_expiring};
+  return rule.evicts() && !entry.is_sticky() && (!rule.only_expiring || entry.has_expiry());
+}
+
+void ShardRosters::note_change(const Table& table, const Found& found) {
+  if (any()) update(table, parts_.entries.position_of(*found.slot), *found.entry, true);
+}
+
+void ShardRosters::update(const Table& table, Position position, const Entry& entry, bool exists) {
+  const MapNumber map = group_of(entry);
+  for (const Group group : {Group{map, false}, Group{map, true}}) {
+    if (!keeps(group)) continue;
+    if (exists && is_member(group, entry)) {
+      add(group, table, position);
+    } else {
+      remove(group, table, position);
+    }
+  }
+}
+
+// A group may grow without evicting, so no search would notice that it is no longer small.
+void ShardRosters::add(Group group, const Table& table, Position position) {
+  if (!is_small(group)) return drop(group);
+  Roster* roster = find(group);
+  if (roster == nullptr) {
+    roster = &begin(group);
+    roster->is_complete_ = true;
+  }
+  roster->add(table, position);
+}
+
+void ShardRosters::remove(Group group, const Table& table, Position position) {
+  Roster* const roster = find(group);
+  if (roster == nullptr) return;
+  roster->remove(table, position);
+  if (roster->size() == 0 && roster->is_complete_) release(group);
+}
+
+}  // namespace cobnut

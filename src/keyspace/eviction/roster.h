@@ -1,0 +1,131 @@
+// Lists the keys of a group (sweep.h) that is a small share of a shard. The group's hand and its
+// surveys then walk over this "roster", and not over the hash table. So the cost of a victim does
+// not depend on the other keys. A "member" is a key that the group's policy may evict or demote.
+//
+// Invariants:
+// - Only a search for a victim begins a roster. A group that never evicts has none.
+// - A roster is dropped when its group is no longer small, when the policies or the maps change,
+//   and at a flush. The hand then walks over the table again, and may begin a new roster.
+// - From its beginning, a roster hears of every key that becomes a member or stops being one. So it
+//   never lists another key. Each search adds the older members of a few segments, and no hand uses
+//   the roster until that walk is complete.
+// - A complete roster lists every member, with one exception. Two keys that agree in the top 52
+//   bits of their positions share an item, and the removal of one hides the other. So a hand does
+//   not trust an empty roster, and searches the table if the group still counts a member.
+// - An item names a position and a table. It stays valid when segments or entries move, and after
+//   SWAPDB.
+// - A complete roster without members takes no memory.
+//
+// Cost: 11 to 32 bytes for each member, plus 64 bytes. They count for maxmemory.
+// Owner: the thread that holds the shard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <forward_list>
+#include <memory>
+#include <vector>
+
+#include "keyspace/eviction/sweep.h"
+#include "keyspace/table/segment.h"
+#include "keyspace/values/entry_store.h"
+
+namespace cobnut {
+
+class Keyspace;
+struct KeyspaceParts;
+class Table;
+
+// A hash set with linear probing. The hand passes its slots in the place of the table's lines.
+class Roster {
+ public:
+  // `tables` finds a table by its id. The memory is added to `account` while this object lives.
+  Roster(Group group, const std::vector<Table*>& tables, size_t& account);
+  ~Roster();
+  Roster(const Roster&) = delete;
+  Roster& operator=(const Roster&) = delete;
+
+  void add(const Table& table, Position position);     // does nothing if the key is listed
+  void remove(const Table& table, Position position);  // does nothing if it is not
+  uint32_t size() const { return size_; }
+  uint32_t slots() const { return slots_; }
+
+  struct Member {
+    Segment* segment = nullptr;
+    Spot spot;  // empty for a free slot
+  };
+  Member at(uint32_t slot) const;
+  Member at_hand() const { return at(hand_); }
+  // Moves the hand to the next slot. Returns true if that ends a round.
+  bool advance();
+
+ private:
+  friend class ShardRosters;
+
+  uint32_t first_slot_of(uint64_t item) const;
+  uint32_t slot_of_item(uint64_t item) const;
+  void resize(uint32_t slots);
+
+  const std::vector<Table*>& tables_;
+  size_t& account_;
+  std::unique_ptr<uint64_t[]> items_;
+  uint32_t slots_ = 0, size_ = 0, hand_ = 0;
+  // The walk that adds the older members continues in this table, at this position.
+  uint32_t walk_table_ = 0;
+  Position walk_from_ = 0;
+  const Group group_;
+  bool is_complete_ = false;
+};
+
+// The rosters of one shard.
+class ShardRosters {
+ public:
+  ShardRosters(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
+
+  // -- Keyspace calls these.
+  // Call it after a key was added, or a change may have affected whether it is a member.
+  void note_change(const Table& table, Position position, const Entry& entry) {
+    if (any()) [[unlikely]]
+      update(table, position, entry, true);
+  }
+  void note_change(const Table& table, const Found& found);  // This form hashes the key.
+  void note_removal(const Table& table, Position position, const Entry& entry) {
+    if (any()) [[unlikely]]
+      update(table, position, entry, false);
+  }
+  void drop_all();
+
+  // -- Eviction calls these.
+  // Returns the number of members. For the server's group it may also count sticky keys.
+  uint64_t members(Group group) const;
+  // Returns the roster that the next search is to walk over, or nullptr for the table. It begins,
+  // fills or drops the roster as needed. The result is valid until a key changes.
+  Roster* for_search(Group group);
+
+ private:
+  static_assert(Group::kCount <= 64);
+  static uint64_t bit_of(Group group) { return uint64_t{1} << group.index(); }
+
+  bool any() const { return kept_ != 0; }
+  bool keeps(Group group) const { return (kept_ & bit_of(group)) != 0; }
+  uint64_t expiring_in_tables() const;
+  bool is_small(Group group) const;
+  MapNumber group_of(const Entry& entry) const;
+  bool is_member(Group group, const Entry& entry) const;
+  Roster* find(Group group);
+  Roster& begin(Group group);
+  void release(Group group);
+  void drop(Group group);
+  void fill_some(Roster& roster);
+  void update(const Table& table, Position position, const Entry& entry, bool exists);
+  void add(Group group, const Table& table, Position position);
+  void remove(Group group, const Table& table, Position position);
+
+  // A bit for each group that has a roster. If `rosters_` lacks it, it is complete and empty.
+  uint64_t kept_ = 0;
+  std::forward_list<Roster> rosters_;
+  Keyspace& keyspace_;
+  KeyspaceParts& parts_;
+};
+
+}  // namespace cobnut
