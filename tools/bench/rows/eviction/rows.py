@@ -2,7 +2,7 @@
 from collections.abc import Callable
 
 from ...report.figures import Result
-from . import curve_rows, peer_rows, policy_rows, shard_rows
+from . import curve_rows, peer_rows, policy_rows, shard_rows, small_group_rows
 from .setting import Setting
 
 PAGE = "docs/benchmarks/eviction.md"
@@ -14,6 +14,8 @@ ROWS: dict[str, Callable[[Setting], Result]] = {
     "eviction_curve": curve_rows.curve,
     "eviction_tags": shard_rows.curve,
     "eviction_instructions": policy_rows.instructions,
+    "eviction_small_groups": small_group_rows.small_groups,
 }
 WITHOUT_TRACES = {name: ROWS[name]
-                  for name in ("eviction_loads", "eviction_shards", "eviction_tags", "eviction_instructions")}
+                  for name in ("eviction_loads", "eviction_shards", "eviction_tags", "eviction_instructions",
+                               "eviction_small_groups")}
