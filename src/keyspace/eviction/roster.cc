@@ -23,13 +23,12 @@ uint64_t roster_item(const Table& table, Position position) {
 
 // ---- one roster
 
-Roster::Roster(Group group, const std::vector<Table*>& tables, size_t& account)
-    : tables_(tables), account_(account), group_(group) {
-  account_ += kRosterNodeBytes;
+Roster::Roster(Group group, const ShardRosters& owner) : owner_(owner), group_(group) {
+  owner_.parts_.table_bytes += kRosterNodeBytes;
   resize(kRosterSlotsMin);
 }
 
-Roster::~Roster() { account_ -= kRosterNodeBytes + slots_ * sizeof(uint64_t); }
+Roster::~Roster() { owner_.parts_.table_bytes -= kRosterNodeBytes + slots_ * sizeof(uint64_t); }
 
 // The order of the items does not depend on the number of slots, so a resize keeps the hand's
 // place.
@@ -48,7 +47,7 @@ void Roster::resize(uint32_t slots) {
   DEBUG_ASSERT(std::has_single_bit(slots) && size_ < slots);
   const auto old_items = std::exchange(items_, std::make_unique<uint64_t[]>(slots));
   const uint32_t old_slots = std::exchange(slots_, slots);
-  account_ += slots * sizeof(uint64_t) - old_slots * sizeof(uint64_t);
+  owner_.parts_.table_bytes += slots * sizeof(uint64_t) - old_slots * sizeof(uint64_t);
   if (old_slots > 0) hand_ = static_cast<uint32_t>(uint64_t{hand_} * slots / old_slots);
   for (uint32_t slot = 0; slot < old_slots; slot++)
     items_[slot_of_item(old_items[slot])] = old_items[slot];
@@ -62,11 +61,19 @@ void Roster::add(const Table& table, Position position) {
   if (++size_ > slots_ / 4 * 3) resize(2 * slots_);
 }
 
+bool Roster::lists_twin_of(const Table& table, Position position, const Entry& entry) const {
+  const auto is_listed_twin = [&](const Entry& other) {
+    return other.key() != entry.key() && owner_.is_member(group_, other);
+  };
+  const Spot spot = table.place_of(position & kPlacingMask, std::cref(is_listed_twin)).second;
+  return spot && is_listed_twin(*table.found_at(spot).entry);
+}
+
 // Later items move back into the hole, unless that would put them before their first slot.
-void Roster::remove(const Table& table, Position position) {
+void Roster::remove(const Table& table, Position position, const Entry& entry) {
   const uint32_t mask = slots_ - 1;
   uint32_t hole = slot_of_item(roster_item(table, position));
-  if (items_[hole] == kFreeRosterSlot) return;
+  if (items_[hole] == kFreeRosterSlot || lists_twin_of(table, position, entry)) return;
   for (uint32_t at = (hole + 1) & mask; items_[at] != kFreeRosterSlot; at = (at + 1) & mask) {
     if (((at - first_slot_of(items_[at])) & mask) < ((at - hole) & mask)) continue;
     items_[hole] = items_[at];
@@ -79,7 +86,10 @@ void Roster::remove(const Table& table, Position position) {
 Roster::Member Roster::at(uint32_t slot) const {
   const uint64_t item = items_[slot];
   if (item == kFreeRosterSlot) return {};
-  const auto [segment, spot] = tables_[item_table(item)]->place_of(item_start(item));
+  const Table& table = *owner_.parts_.table_by_id[item_table(item)];
+  const auto is_member = [this](const Entry& entry) { return owner_.is_member(group_, entry); };
+  const auto [segment, spot] = table.place_of(item_start(item), is_member);
+  DEBUG_ASSERT(spot && is_member(*table.found_at(spot).entry));
   return {segment, spot};
 }
 
@@ -87,7 +97,8 @@ bool Roster::advance() {
   constexpr uint32_t kSlotsAhead = 6;  // The line of this slot's key is prefetched.
   hand_ = (hand_ + 1) & (slots_ - 1);
   if (const uint64_t item = items_[(hand_ + kSlotsAhead) & (slots_ - 1)]; item != kFreeRosterSlot) {
-    const Line* const home = tables_[item_table(item)]->probe(item_start(item)).home;
+    const Line* const home =
+        owner_.parts_.table_by_id[item_table(item)]->probe(item_start(item)).home;
     prefetch(home);
     prefetch(home + 1);
   }
@@ -137,7 +148,7 @@ Roster* ShardRosters::find(Group group) {
 
 Roster& ShardRosters::begin(Group group) {
   kept_ |= bit_of(group);
-  return rosters_.emplace_front(group, parts_.table_by_id, parts_.table_bytes);
+  return rosters_.emplace_front(group, *this);
 }
 
 void ShardRosters::release(Group group) {
@@ -216,7 +227,7 @@ void ShardRosters::update(const Table& table, Position position, const Entry& en
     if (exists && is_member(group, entry)) {
       add(group, table, position);
     } else {
-      remove(group, table, position);
+      remove(group, table, position, entry);
     }
   }
 }
@@ -232,10 +243,10 @@ void ShardRosters::add(Group group, const Table& table, Position position) {
   roster->add(table, position);
 }
 
-void ShardRosters::remove(Group group, const Table& table, Position position) {
+void ShardRosters::remove(Group group, const Table& table, Position position, const Entry& entry) {
   Roster* const roster = find(group);
   if (roster == nullptr) return;
-  roster->remove(table, position);
+  roster->remove(table, position, entry);
   if (roster->size() == 0 && roster->is_complete_) release(group);
 }
 

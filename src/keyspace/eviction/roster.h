@@ -9,9 +9,8 @@
 // - From its beginning, a roster hears of every key that becomes a member or stops being one. So it
 //   never lists another key. Each search adds the older members of a few segments, and no hand uses
 //   the roster until that walk is complete.
-// - A complete roster lists every member, with one exception. Two keys that agree in the top 52
-//   bits of their positions share an item, and the removal of one hides the other. So a hand does
-//   not trust an empty roster, and searches the table if the group still counts a member.
+// - A complete roster lists every member. Keys whose positions agree in kPlacingMask are "twins",
+//   and share an item. It stands only for a twin that is a member, and stays while there is one.
 // - An item names a position and a table. It stays valid when segments or entries move, and after
 //   SWAPDB.
 // - A complete roster without members takes no memory.
@@ -34,19 +33,21 @@ namespace cobnut {
 
 class Keyspace;
 struct KeyspaceParts;
+class ShardRosters;
 class Table;
 
 // A hash set with linear probing. The hand passes its slots in the place of the table's lines.
 class Roster {
  public:
-  // `tables` finds a table by its id. The memory is added to `account` while this object lives.
-  Roster(Group group, const std::vector<Table*>& tables, size_t& account);
+  // The memory counts as that of the shard's tables while this object lives.
+  Roster(Group group, const ShardRosters& owner);
   ~Roster();
   Roster(const Roster&) = delete;
   Roster& operator=(const Roster&) = delete;
 
-  void add(const Table& table, Position position);     // does nothing if the key is listed
-  void remove(const Table& table, Position position);  // does nothing if it is not
+  void add(const Table& table, Position position);  // does nothing if the key is listed
+  // Does nothing if the key is not listed. REQUIRES: the key is still in the table.
+  void remove(const Table& table, Position position, const Entry& entry);
   uint32_t size() const { return size_; }
   uint32_t slots() const { return slots_; }
 
@@ -64,10 +65,10 @@ class Roster {
 
   uint32_t first_slot_of(uint64_t item) const;
   uint32_t slot_of_item(uint64_t item) const;
+  bool lists_twin_of(const Table& table, Position position, const Entry& entry) const;
   void resize(uint32_t slots);
 
-  const std::vector<Table*>& tables_;
-  size_t& account_;
+  const ShardRosters& owner_;
   std::unique_ptr<uint64_t[]> items_;
   uint32_t slots_ = 0, size_ = 0, hand_ = 0;
   // The walk that adds the older members continues in this table, at this position.
@@ -103,6 +104,8 @@ class ShardRosters {
   Roster* for_search(Group group);
 
  private:
+  friend class Roster;
+
   static_assert(Group::kCount <= 64);
   static uint64_t bit_of(Group group) { return uint64_t{1} << group.index(); }
 
@@ -119,7 +122,7 @@ class ShardRosters {
   void fill_some(Roster& roster);
   void update(const Table& table, Position position, const Entry& entry, bool exists);
   void add(Group group, const Table& table, Position position);
-  void remove(Group group, const Table& table, Position position);
+  void remove(Group group, const Table& table, Position position, const Entry& entry);
 
   // A bit for each group that has a roster. If `rosters_` lacks it, it is complete and empty.
   uint64_t kept_ = 0;

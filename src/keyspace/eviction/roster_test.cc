@@ -5,6 +5,8 @@
 
 #include <random>
 #include <string>
+#include <unordered_map>
+#include <utility>
 
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/testing/test_maps.h"
@@ -73,7 +75,42 @@ struct FewTtls : MapFixture {
   size_t bytes() const { return keyspace.used_bytes(); }
 };
 
+// Under one hash tag, two of about 60,000 keys agree in all bits that a roster keeps.
+std::pair<std::string, std::string> find_twins() {
+  std::unordered_map<Position, std::string> names;
+  for (int i = 0;; i++) {
+    const std::string name = "m:{twins}" + std::to_string(i);
+    const auto [first, is_new] = names.emplace(Key(name).position & kPlacingMask, name);
+    if (!is_new) return {first->second, name};
+  }
+}
+
 }  // namespace
+
+TEST_CASE("roster: a key is neither evicted nor hidden for its twin") {
+  const auto [one, other] = find_twins();
+  for (const bool has_map : {false, true}) {
+    for (const auto& [member, twin] : {std::pair(one, other), std::pair(other, one)}) {
+      FewTtls store(has_map);
+      store.complete_roster();
+      store.set(one);
+      store.set(other);
+      store.set(member, kInAnHour);
+      CHECK(store.evict());
+      CHECK(!store.has(member));
+      CHECK(store.has(twin));
+
+      store.set("m:third", kInAnHour);
+      store.set(member, kInAnHour);
+      store.remove(twin);
+      const uint64_t lines = store.lines();
+      CHECK(store.evict());
+      CHECK(store.evict());
+      CHECK(store.evictable_keys() == 0);
+      CHECK(store.lines() - lines < 80);
+    }
+  }
+}
 
 TEST_CASE("roster: it lists just the keys that may be evicted, after any changes") {
   for (const bool has_map : {false, true}) {

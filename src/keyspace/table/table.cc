@@ -276,20 +276,23 @@ std::pair<Found, Position> Table::find_by_bits(Position bits, Position mask) con
   return result;
 }
 
-std::pair<Segment*, Spot> Table::place_of(Position bits) const {
-  Segment* const segment = leaf(bits).segment();
+std::pair<Segment*, Spot> Table::place_of(
+    Position bits, const std::function<bool(const Entry&)>& is_wanted) const {
+  const SegmentRef ref = leaf(bits);
   const auto [home, tag] = probe(bits);
   const uint32_t own = home->matches(tag) & home->own();
   const uint32_t guests = home[1].matches(tag) & home[1].guests();
   if (home->hints() == 0 && std::has_single_bit(own | guests << kLineSlots)) {
     const auto index = static_cast<uint32_t>(std::countr_zero(own | guests));
-    const Spot spot{own != 0 ? home : home + 1, index};
-    DEBUG_ASSERT(found_at(spot).slot == find_by_bits(bits, kPlacingMask).first.slot);
-    return {segment, spot};
+    return {ref.segment(), Spot{own != 0 ? home : home + 1, index}};
   }
-  const Found found = find_by_bits(bits, kPlacingMask).first;
-  DEBUG_ASSERT(static_cast<bool>(found));
-  return {segment, found ? Spot::of(found.slot) : Spot{}};
+  Spot wanted;
+  for_keys_of_home(ref, home_of(bits, ref.depth(), ref.homes()), [&](Spot spot, bool) {
+    if (spot.line->tags[spot.index] != tag_of(bits, ref.depth())) return;
+    const Position position = parts_.entries.position_of(spot.line->handles[spot.index]);
+    if ((position & kPlacingMask) == bits && is_wanted(*found_at(spot).entry)) wanted = spot;
+  });
+  return {ref.segment(), wanted};
 }
 
 // Finds a key's slot by the handle of its entry. REQUIRES: the key is in the table.

@@ -101,8 +101,10 @@ class alignas(64) Table final : public SegmentOwner {
   // miss the key if the mask leaves out bits that choose the key's segment, line or tag.
   std::pair<Found, Position> find_by_bits(Position bits, Position mask) const;
   // Finds a key by the bits of its position in kPlacingMask, and seldom reads an entry for that.
+  // Several keys may share these bits. It then finds one that `is_wanted`, or an empty Spot.
   // REQUIRES: the table has such a key.
-  std::pair<Segment*, Spot> place_of(Position bits) const;
+  std::pair<Segment*, Spot> place_of(Position bits,
+                                     const std::function<bool(const Entry&)>& is_wanted) const;
   Found found_at(Spot spot) const;
   Handle handle_of(const Found& found) const;
   [[gnu::always_inline]] void prefetch_root(Position position) const;
