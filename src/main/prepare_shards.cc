@@ -18,7 +18,6 @@
 #include "search_service/install.h"
 #include "server_state/server.h"
 #include "store/map_store.h"
-#include "store/tenure.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -77,12 +76,7 @@ Status prepare_shards(Server& server, const Options& options, size_t threads) {
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
   add_side_data(server);
   search_service::install(server);
-  const auto tenure = std::make_shared<store::Tenure>(server, options);
-  server.stores.open = [&server, tenure](const MapDefinition& map) {
-    return store::open_store(server, *tenure, map);
-  };
-  server.stores.before_new_replica = [tenure] { tenure->expect_replica(); };
-  server.stores.save_tenure = [tenure] { tenure->follow(); };
+  store::install_stores(server, options);
   if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
   server.maps.follow(options);
   server.follow_maxmemory();

@@ -27,6 +27,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <optional>
 #include <thread>
 
 #include "archive/archiver.h"
@@ -105,10 +106,22 @@ struct Services {
   std::optional<archive::Archiver> archiver;
   replication::Replicator replicator;
   KeyMigrator migrator;
-  std::unique_ptr<master_port::MasterPort> master_port;  // nullptr: there is none
   std::unique_ptr<cluster::BusThread> bus;  // nullptr unless there is a cluster or a failover group
+  // The threads of these two read the bus's FailoverGroup, so they end before it is freed.
+  std::unique_ptr<master_port::MasterPort> master_port;  // nullptr: there is none
   sentinel::SentinelPort sentinel;
   http::HttpPort http;
+};
+
+// What a start builds around the Server. The threads of stores run by then, and use these parts.
+// So they end before any part is freed, at whichever step the start fails (O22).
+struct ServerParts {
+  ~ServerParts() { stores.join(); }
+
+  Stores& stores;
+  std::vector<std::unique_ptr<LoopThread>> loops;
+  std::optional<Acceptor> acceptor;
+  std::optional<Services> services;
 };
 
 // Lowers maxclients, with a warning, if the limit of open files can't be raised far enough.
@@ -233,6 +246,8 @@ int fail_start(const Options& options, const std::string& reason) {
 
 // Applies the options that come before anything is built. False: stderr has the error.
 bool prepare_process(const CommandLine& line, const Options& options, Daemon& daemon) {
+  set_redis_version(options.redis_version);
+  set_min_block_bytes(options.memory_min_block_size);
   if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
   Status prepared = log::open_file(options.logfile);
   if (prepared.ok()) prepared = daemon.start();
@@ -342,7 +357,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   server.search->stop();
   server.stores.stop();
   shutdown.finish();
-  server.stores.await_stop();
+  server.stores.join();
   if (services.tier_collector) services.tier_collector->stop();
   if (services.bus != nullptr) services.bus->end_migrations();
   if (services.bus != nullptr) services.bus->await_jobs();
@@ -489,7 +504,6 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   const sigset_t signals = block_signals();
   Options options = line.options;
   apply_log_options(options);
-  set_redis_version(options.redis_version);
   if (options.dir.empty()) options.dir = ".";
   if (Status entered = enter_directory(options); !entered.ok())
     return fail_start({}, "dir " + options.dir + ": " + entered.error());
@@ -502,7 +516,6 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   explain_threads(options, threads, cpus);
 
   set_command_table(&commands);
-  set_min_block_bytes(options.memory_min_block_size);
   Server server(options, threads);
   server.lifecycle.set_phase(Phase::kLoading);  // before the threads of stores begin
   server.users.replace(nullptr, std::move(users));
@@ -510,11 +523,12 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   server.supervised = daemon.supervised();
   if (Status built = prepare_shards(server, options, threads); !built.ok())
     return fail_start(options, built.error());
-  const std::vector<std::unique_ptr<LoopThread>> loops = make_loops(server, threads);
-  Acceptor acceptor(server, loops);
+  ServerParts parts{.stores = server.stores, .loops = make_loops(server, threads)};
+  const Loops loops = parts.loops;
+  Acceptor& acceptor = parts.acceptor.emplace(server, loops);
   if (Status listening = acceptor.listen(options); !listening.ok())
     return fail_listening(options, listening.error());
-  Services services(server);
+  Services& services = parts.services.emplace(server);
   if (Status taken = take_role(server, acceptor, services, options); !taken.ok()) {
     if (!options.unixsocket.empty()) unlink(options.unixsocket.c_str());
     return fail_start(options, taken.error());

@@ -80,7 +80,7 @@ class FailoverGroup {
 
   View view() const;  // never nullptr
 
-  // REQUIRES: the bus thread has not started yet, and the watcher outlives it.
+  // REQUIRES: the bus thread has not started yet, and ends before what the watcher uses.
   void watch(Watcher watcher) { watchers_.push_back(std::move(watcher)); }
 
   void publish(View view);  // REQUIRES: the bus thread

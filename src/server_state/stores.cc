@@ -17,6 +17,12 @@ bool is_store_of(const Store& store, const MapDefinition* map) {
   return map != nullptr && store.name == map->name && store.source == map->store;
 }
 
+bool share_writer(const StoreSource& one, const StoreSource& other) {
+  return one.is_sql() && one.kind == other.kind && one.address == other.address &&
+         one.password_file == other.password_file && one.ca_file == other.ca_file &&
+         one.writer == other.writer;
+}
+
 void tune(Store& store, const StoreTuning& tuning, const Options& options) {
   constexpr uint64_t kQueueBytes = 256 << 20;  // without a maxmemory
   store.timeout_ms.store(tuning.timeout_ms);
@@ -74,28 +80,52 @@ Status Stores::prepare(const Options& options, const MapTable& after) {
     return Error{"the store of map '" + printable(store->name) +
                  "' still lacks some writes, so neither it nor its keys can change: see MAP.STORE"};
   }
-  std::vector<StorePointer> opened;
-  Status status = Ok{};
   for (const MapDefinition& map : options.maps) {
     const StorePointer known = find(map.name);
     if (map.store.kind.empty() || (known != nullptr && is_store_of(*known, &map))) continue;
-    Result<StorePointer> store = open(map);
-    if (store.ok()) {
-      opened.push_back(std::move(*store));
-    } else {
-      status =
-          Error{"the store of map '" + printable(map.name) + "' cannot start: " + store.error()};
-    }
+    const Status opened = open(map);
+    if (opened.ok()) continue;
+    const MutexLock lock(mutex_);
+    std::ranges::move(std::exchange(prepared_, {}), std::back_inserter(retired_));
+    return Error{"the store of map '" + printable(map.name) + "' cannot start: " + opened.error()};
   }
+  return Ok{};
+}
+
+// The store is listed before its first thread starts, so it is joined even if a later one fails.
+Status Stores::open(const MapDefinition& map) {
+  const StorePointer store = make_store(map);
+  {
+    const MutexLock lock(mutex_);
+    if (is_stopping_) return Error{"the server is shutting down"};
+    prepared_.push_back(store);
+  }
+  if (!store->writes() || !make_writer) return store->start(nullptr);
+  Result<OutboxWriter*> writer = assign_writer(*store);
+  if (!writer.ok()) return Error{writer.error()};
+  return store->start(*writer);
+}
+
+// Returns the writer of the store's database, and starts one if there is none.
+Result<OutboxWriter*> Stores::assign_writer(const Store& store) {
   const MutexLock lock(mutex_);
-  std::ranges::move(opened, std::back_inserter(status.ok() ? prepared_ : retired_));
-  return status;
+  for (OwnedWriter& owned : writers_) {
+    if (!share_writer(owned.stores.front()->source, store.source)) continue;
+    owned.stores.push_back(&store);
+    return owned.writer.get();
+  }
+  std::unique_ptr<OutboxWriter> writer = make_writer();
+  if (Status started = writer->start(); !started.ok()) return Error{started.error()};
+  writers_.push_back({std::move(writer), {&store}});
+  return writers_.back().writer.get();
 }
 
 void Stores::follow(const Options& options) {
   const MapTable& maps = server_.maps.in_force();
-  std::vector<StorePointer> candidates = all(), kept, gone;
-  std::ranges::move(std::exchange(prepared_, {}), std::back_inserter(candidates));
+  MutexLock reading(mutex_);
+  std::vector<StorePointer> candidates = all_, kept, gone;
+  candidates.insert(candidates.end(), prepared_.begin(), prepared_.end());
+  reading.unlock();
   in_force_ = {};
   for (const StorePointer& store : candidates) {
     const MapDefinition* const map = find_map(options, store->name);
@@ -115,6 +145,7 @@ void Stores::follow(const Options& options) {
   if (std::exchange(listens_, listens) != listens)
     listens ? server_.change_listeners.listen() : server_.change_listeners.stop_listening();
   MutexLock lock(mutex_);
+  prepared_.clear();
   all_ = std::move(kept);
   std::ranges::move(gone, std::back_inserter(retired_));
   lock.unlock();
@@ -195,7 +226,7 @@ void Stores::wake_all() const {
 }
 
 void Stores::resume_waiting() const {
-  for (const StorePointer& store : with_retired()) store->note_change();
+  for (const StorePointer& store : owned_stores()) store->note_change();
 }
 
 void Stores::guard_near_caches(int64_t now_ms) {
@@ -270,31 +301,58 @@ bool Stores::drains(uint32_t slot) const {
 
 // ---- the main thread
 
-// A retired store is destroyed here, when its threads have ended and nobody has it from find().
 void Stores::tick() {
   wake_all();
-  std::vector<StorePointer> closed;  // it outlives the lock
-  const MutexLock lock(mutex_);
-  for (StorePointer& store : retired_) {
+  MutexLock lock(mutex_);
+  const std::vector<StorePointer> retired = retired_;
+  lock.unlock();
+  for (const StorePointer& store : retired) {
     store->stop();
-    if (store->has_stopped() && store.use_count() == 1) closed.push_back(std::move(store));
+    if (store->has_stopped()) close(store);
   }
-  std::erase(retired_, nullptr);
 }
 
-std::vector<StorePointer> Stores::with_retired() const {
+// Joins a retired store, and its writer if that has no other store.
+void Stores::close(const StorePointer& store) {
+  store->join();
+  store->note_change();  // resume_waiting() no longer finds it
+  std::unique_ptr<OutboxWriter> unused;
+  {
+    const MutexLock lock(mutex_);
+    std::erase(retired_, store);
+    for (OwnedWriter& owned : writers_) {
+      std::erase(owned.stores, store.get());
+      if (owned.stores.empty()) unused = std::move(owned.writer);
+    }
+    std::erase_if(writers_, [](const OwnedWriter& owned) { return owned.stores.empty(); });
+  }
+  if (unused != nullptr) unused->join();
+}
+
+std::vector<StorePointer> Stores::owned_stores() const {
   const MutexLock lock(mutex_);
   std::vector<StorePointer> every = all_;
+  every.insert(every.end(), prepared_.begin(), prepared_.end());
   every.insert(every.end(), retired_.begin(), retired_.end());
   return every;
 }
 
 void Stores::stop() {
-  for (const StorePointer& store : with_retired()) store->stop();
+  {
+    const MutexLock lock(mutex_);
+    is_stopping_ = true;
+  }
+  for (const StorePointer& store : owned_stores()) store->stop();
 }
 
-void Stores::await_stop() {
-  for (const StorePointer& store : with_retired()) store->await_stop();
+// The stores come first, because each waits until its writer has let go of it.
+void Stores::join() {
+  stop();
+  for (const StorePointer& store : owned_stores()) store->join();
+  MutexLock lock(mutex_);
+  const std::vector<OwnedWriter> writers = std::exchange(writers_, {});
+  lock.unlock();
+  for (const OwnedWriter& owned : writers) owned.writer->join();
 }
 
 }  // namespace cobnut

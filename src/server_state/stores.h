@@ -44,12 +44,21 @@ struct ChangeMarks {
   std::atomic<uint64_t> of_cascade{0};  // a delete that may change other rows
 };
 
-// Any thread. Only await_stop() waits. A thread that holds a shard does not call wake() (I2).
+// The thread that sends the outboxes of one or more stores (store/store_writer.h). Stores owns it.
+class OutboxWriter {
+ public:
+  virtual ~OutboxWriter() = default;
+  virtual Status start() = 0;
+  virtual void join() = 0;  // REQUIRES: all its stores have stopped
+};
+
+// Any thread may use a store, and may be its last owner: Stores keeps it until its threads have
+// ended (O22). A thread that holds a shard does not call wake() (I2).
 class Store {
  public:
   Store(std::string map_name, StoreSource its_source)
       : name(std::move(map_name)), source(std::move(its_source)) {}
-  virtual ~Store() = default;  // waits for its threads. REQUIRES: the thread holds no shard
+  virtual ~Store() = default;
 
   const std::string name;
   const StoreSource source;
@@ -126,9 +135,14 @@ class Store {
   // The application has written this key, whose shard is held (F5). REQUIRES: it loads nothing.
   virtual void note_filled(Bytes key) = 0;
   virtual StoreStats stats() const = 0;  // Stores::stats() adds those of the outbox.
+
+  // -- only for Stores, in this order
+  // `writer` is nullptr unless writes(). It lasts until join() has returned. After an error, some
+  // threads may run.
+  virtual Status start(OutboxWriter* writer) = 0;
   virtual void stop() = 0;
-  virtual bool has_stopped() const = 0;
-  virtual void await_stop() = 0;  // the main thread, after stop()
+  virtual bool has_stopped() const = 0;  // join() would not wait
+  virtual void join() = 0;               // It waits for the threads, and ends the store's program.
 
  private:
   mutable Mutex mutex_;
@@ -147,9 +161,14 @@ enum class Succession : uint8_t {
 class Stores {
  public:
   explicit Stores(Server& server) : server_(server) {}
+  ~Stores() { join(); }
+  Stores(const Stores&) = delete;
+  Stores& operator=(const Stores&) = delete;
 
-  // Fixed before the first map is put into force. nullptr: tests without stores.
-  std::function<Result<StorePointer>(const MapDefinition&)> open;
+  // Fixed before the first map is put into force. They start no thread. nullptr: tests without
+  // stores, or without writers.
+  std::function<StorePointer(const MapDefinition&)> make_store;
+  std::function<std::unique_ptr<OutboxWriter>()> make_writer;
   // These keep store/tenure.h up to date: before a new replica gets any data, and now and then.
   std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
   // The start has read the log of a graceful stop. Fixed before clients are served.
@@ -210,16 +229,25 @@ class Stores {
 
   // -- the main thread
   void tick();
-  void stop();
-  void await_stop();  // REQUIRES: the loops still run, and the shards are free
+  void stop();  // It tells all stores to stop. No store starts afterwards.
+  // Stops all stores and writers, and waits for their threads (O22). It may be called again.
+  // REQUIRES: the shards are free.
+  void join();
 
  private:
+  struct OwnedWriter {
+    std::unique_ptr<OutboxWriter> writer;
+    std::vector<const Store*> stores;  // those that are not joined yet; never empty
+  };
+
+  Status open(const MapDefinition& map);
+  Result<OutboxWriter*> assign_writer(const Store& store);
+  void close(const StorePointer& store);
   void assign_entries();
-  std::vector<StorePointer> with_retired() const;
+  std::vector<StorePointer> owned_stores() const;
 
   Server& server_;
   std::array<StorePointer, kMapNumbers> in_force_;
-  std::vector<StorePointer> prepared_;
   bool listens_ = false, follow_some_ = false;
   AllOutboxes outboxes_;
   alignas(64) std::atomic<uint64_t> last_number_{0};
@@ -227,7 +255,11 @@ class Stores {
   std::atomic<int> drains_{0};
   std::atomic<int64_t> guarded_ms_{0};  // the last time for which near caches were told
   mutable Mutex mutex_;
-  std::vector<StorePointer> all_ GUARDED_BY(mutex_), retired_ GUARDED_BY(mutex_);
+  // A store that has started is in exactly one of these three, until it is joined.
+  std::vector<StorePointer> prepared_ GUARDED_BY(mutex_), all_ GUARDED_BY(mutex_),
+      retired_ GUARDED_BY(mutex_);
+  std::vector<OwnedWriter> writers_ GUARDED_BY(mutex_);
+  bool is_stopping_ GUARDED_BY(mutex_) = false;
   std::vector<std::bitset<kSlots>> drained_ GUARDED_BY(mutex_);
   std::set<std::pair<uint64_t, std::string>> filling_scripts_ GUARDED_BY(mutex_);  // with the map
   std::pair<uint64_t, Succession> promotion_ GUARDED_BY(mutex_){};  // with its role epoch

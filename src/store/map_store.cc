@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "store/follow/store_follower.h"
 #include "store/store_loader.h"
 #include "store/store_writer.h"
+#include "store/tenure.h"
 
 namespace cobnut::store {
 namespace {
@@ -22,12 +24,10 @@ class MapStore final : public Store {
     freshness.max_stale_ms.store(map.store_tuning.max_stale_ms);
     if (source.mirrors) mirror = &mirror_.emplace(server, *this);
   }
-  ~MapStore() override {
-    stop();
-    await_stop();
-  }
+  ~MapStore() override { ASSERT(has_stopped()); }  // O22
 
-  Status start() {
+  // An unavailable database is no error.
+  Status start(OutboxWriter* writer) override {
     Status started = Ok{};
     if (source.follows) started = follower_.prepare();
     if (source.follows && started.ok())
@@ -41,10 +41,9 @@ class MapStore final : public Store {
     for (size_t i = 0; i < loaders && source.loads() && started.ok(); i++)
       started = context_.loader_threads.start("store-loader", [this, i] { loader_.run(i); });
     if (!writes() || !started.ok()) return started;
-    writer_ = StoreWriter::of(context_.server, source);
-    started = writer_->start();
-    if (started.ok()) written_ = writer_->add_map(context_, [this] { loader_.wake(); });
-    return started;
+    writer_ = static_cast<StoreWriter*>(writer);  // install_stores() makes no other kind
+    written_ = writer_->add_map(context_, [this] { loader_.wake(); });
+    return Ok{};
   }
 
   bool submit(FetchPointer fetch) override {
@@ -54,7 +53,7 @@ class MapStore final : public Store {
   void wake() override {
     loader_.wake();
     if (mirror_ && !mirror_->is_whole()) context_.mirror_thread.wake();
-    if (written_ != nullptr) writer_->wake();
+    if (written_ != nullptr) written_->writer_wakes->wake();
   }
   std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }
   std::string write_outage() const override { return context_.health.outage(StoreHealth::kWrites); }
@@ -73,8 +72,9 @@ class MapStore final : public Store {
     return mirror_ || loader_.begin_fill();
   }
   void retry() override {
-    if (written_ != nullptr) written_->retries.store(true);
-    if (written_ != nullptr) writer_->wake();
+    if (written_ == nullptr) return;
+    written_->retries.store(true);
+    written_->writer_wakes->wake();
   }
   SignalPointer sync() override { return follower_.sync(); }
   void note_filled(Bytes key) override { follower_.note_arrival(key); }
@@ -99,16 +99,17 @@ class MapStore final : public Store {
     return std::ranges::none_of(workers_, &Worker::is_running) &&
            (written_ == nullptr || written_->left.is_closed());
   }
-  void await_stop() override {
+  void join() override {
     for (Worker* worker : workers_) worker->stop();
     while (!has_stopped()) written_->left.wait();
+    context_.program.release();
   }
 
  private:
   std::optional<Mirror> mirror_;
   StoreContext context_;
   StoreLoader loader_{context_};
-  std::shared_ptr<StoreWriter> writer_;
+  StoreWriter* writer_ = nullptr;       // It is valid only until the first stop().
   std::shared_ptr<MapWriter> written_;  // nullptr: the map does not write
   StoreFollower follower_{context_};
   const std::array<Worker*, 3> workers_{&context_.mirror_thread, &context_.follower_thread,
@@ -117,10 +118,14 @@ class MapStore final : public Store {
 
 }  // namespace
 
-Result<StorePointer> open_store(Server& server, Tenure& tenure, const MapDefinition& map) {
-  const auto store = std::make_shared<MapStore>(server, tenure, map);
-  if (Status started = store->start(); !started.ok()) return Error{started.error()};
-  return StorePointer(store);
+void install_stores(Server& server, const Options& options) {
+  const auto tenure = std::make_shared<Tenure>(server, options);
+  server.stores.make_store = [&server, tenure](const MapDefinition& map) {
+    return std::make_shared<MapStore>(server, *tenure, map);
+  };
+  server.stores.make_writer = [&server] { return std::make_unique<StoreWriter>(server); };
+  server.stores.before_new_replica = [tenure] { tenure->expect_replica(); };
+  server.stores.save_tenure = [tenure] { tenure->follow(); };
 }
 
 }  // namespace cobnut::store

@@ -1,13 +1,13 @@
 // The store of one map, with its program and its threads. README.md says how the parts fit.
 #pragma once
 
-#include "config/map_definition.h"
+#include "config/options.h"
 #include "server_state/server.h"
-#include "store/tenure.h"
 
 namespace cobnut::store {
 
-// Fails if a thread cannot be started. An unavailable database is no error.
-Result<StorePointer> open_store(Server& server, Tenure& tenure, const MapDefinition& map);
+// Tells the server's Stores how to make stores and writers. REQUIRES: no map is in force yet, and
+// `dir` is the current directory.
+void install_stores(Server& server, const Options& options);
 
 }  // namespace cobnut::store

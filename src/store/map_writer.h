@@ -17,8 +17,10 @@ namespace cobnut::store {
 
 struct MapWriter {
   MapWriter(StoreContext& its_context, WriterConnections& connections, uint64_t id,
-            std::function<void()> wake_loader)
-      : context(its_context), session(its_context, connections, id, std::move(wake_loader)) {}
+            std::function<void()> wake_loader, std::shared_ptr<WakeEvent> wakes)
+      : context(its_context),
+        session(its_context, connections, id, std::move(wake_loader)),
+        writer_wakes(std::move(wakes)) {}
 
   bool is_through() const { return store.source.write == StoreWrite::kThrough; }
   const OutboxUsage& usage() const { return context.server.stores.outbox_of(number); }
@@ -29,6 +31,8 @@ struct MapWriter {
   WriterSession session;
 
   // -- any thread
+  // The writer sleeps on it. It is shared, because a request may keep a store after its writer.
+  const std::shared_ptr<WakeEvent> writer_wakes;
   std::atomic<bool> retries{false};           // MAP.STORE RETRY
   std::atomic<int64_t> oldest_ms{INT64_MAX};  // when its oldest unsent change was made
   WakeEvent left;                             // closed when the writer uses `context` no more

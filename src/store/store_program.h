@@ -31,13 +31,16 @@ class StoreProgram {
   // The AUTH with which a connection begins; empty: none. cobnut-store reads the password itself.
   Result<std::string> login() const;
   std::vector<std::string> words_of_map() const;  // its name and its settings, as USE takes them
+  // Ends cobnut-store and its logger, unless another map uses them. REQUIRES: no thread uses this
+  // object any more.
+  void release() { process_.reset(); }
 
  private:
   class Process;
 
   const StoreSource source_;
   const std::string shown_name_;
-  const std::shared_ptr<Process> process_;  // nullptr unless is_child()
+  std::shared_ptr<Process> process_;  // nullptr unless is_child()
 };
 
 }  // namespace cobnut::store

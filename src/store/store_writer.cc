@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/shared_by_key.h"
 #include "store/check/side_effects.h"
 #include "store/relation_log.h"
 
@@ -21,14 +20,20 @@ using Failure = StoreFailure::Kind;
 
 }  // namespace
 
-// ---- any thread
-
-std::shared_ptr<StoreWriter> StoreWriter::of(Server& server, const StoreSource& source) {
-  if (!source.is_sql()) return std::make_shared<StoreWriter>(server);
-  static SharedByKey<std::vector<std::string>, StoreWriter> writers;
-  return writers.get(
-      {source.kind, source.address, source.password_file, source.ca_file, source.writer}, server);
+Status StoreWriter::start() {
+  return thread_.start("store-writer", [this] {
+    while (!wakes_->is_closed()) {
+      if (const int64_t ms = round(); ms > 0) wakes_->wait_for(std::chrono::milliseconds(ms));
+    }
+  });
 }
+
+void StoreWriter::join() {
+  wakes_->close();
+  thread_.stop();
+}
+
+// ---- any thread
 
 std::shared_ptr<MapWriter> StoreWriter::add_map(StoreContext& context,
                                                 std::function<void()> wake_loader) {
@@ -38,23 +43,14 @@ std::shared_ptr<MapWriter> StoreWriter::add_map(StoreContext& context,
   maps_added_++;
   const uint64_t id = context.store.source.is_sql() ? maps_added_ : 0;
   return added_.emplace_back(
-      std::make_shared<MapWriter>(context, connections_, id, std::move(wake_loader)));
+      std::make_shared<MapWriter>(context, connections_, id, std::move(wake_loader), wakes_));
 }
 
 void StoreWriter::note_stop() {
   MutexLock lock(mutex_);
   stops_.store(++maps_stopped_ == maps_added_);
   lock.unlock();
-  wake();
-}
-
-Status StoreWriter::start() {
-  if (thread_.is_running()) return Ok{};
-  return thread_.start("store-writer", [this] {
-    while (!thread_.is_stopping()) {
-      if (const int64_t ms = round(); ms > 0) thread_.wait_for(std::chrono::milliseconds(ms));
-    }
-  });
+  wakes_->wake();
 }
 
 // ---- one round
@@ -107,15 +103,11 @@ void StoreWriter::update_maps() {
   MutexLock lock(mutex_);
   std::ranges::move(std::exchange(added_, {}), std::back_inserter(maps_));
   lock.unlock();
-  if (maps_.empty()) return;  // A stop awaits only the maps, so the server may be coming apart.
-  // This thread must own no store once its last map has left. It could become the last owner of
-  // its own writer, and would then join itself.
-  std::vector<const Store*> stores;
-  std::ranges::transform(server_.stores.all(), std::back_inserter(stores), &StorePointer::get);
+  const std::vector<StorePointer> stores = server_.stores.all();
   const MapTablePointer table = server_.maps.table();
   const std::array<MapWriter*, kMapNumbers> before = std::exchange(in_force_, {});
   std::erase_if(maps_, [&](const std::shared_ptr<MapWriter>& map) {
-    const bool is_listed = std::ranges::count(stores, &map->store) > 0;
+    const bool is_listed = std::ranges::count(stores, &map->store, &StorePointer::get) > 0;
     if (map->context.stops.load() || (!is_listed && map->number != kNoMap))
       return remove_map(*map), true;
     if (const MapNumber number = is_listed ? table->find(map->store.name) : kNoMap;

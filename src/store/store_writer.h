@@ -22,17 +22,18 @@
 
 namespace cobnut::store {
 
-class StoreWriter {
+class StoreWriter final : public OutboxWriter {
  public:
-  static std::shared_ptr<StoreWriter> of(Server& server, const StoreSource& source);
   explicit StoreWriter(Server& server) : server_(server) {}
+  ~StoreWriter() override { ASSERT(!thread_.is_running()); }  // O22
+
+  Status start() override;
+  void join() override;
 
   // -- any thread
   // `wake_loader`: called on the writer's thread when it has fenced for the map, or has failed.
   std::shared_ptr<MapWriter> add_map(StoreContext& context, std::function<void()> wake_loader);
   void note_stop();  // one of the maps has set its StoreContext::stops
-  Status start();    // unless it runs already
-  void wake() { thread_.wake(); }
 
   int64_t round();  // sends at most one batch, and returns how long to sleep
 
@@ -65,6 +66,7 @@ class StoreWriter {
 
   Server& server_;
   const std::shared_ptr<ChangeMarks> marks_ = std::make_shared<ChangeMarks>();
+  const std::shared_ptr<WakeEvent> wakes_ = std::make_shared<WakeEvent>();
   std::atomic<bool> stops_{false};  // all its maps do
   Mutex mutex_;
   std::vector<std::shared_ptr<MapWriter>> added_ GUARDED_BY(mutex_);

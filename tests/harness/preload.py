@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterator
 
 from . import build
 
+# These are the values of DumpFault in tests/support/disk_fault.h.
+DUMP_HANGS, DUMP_SLOW = 100, 101
 # These are the values of DiskFault in tests/support/disk_fault.h.
 DISK_WORKS, DISK_FULL, WRITES_FAIL, SYNCS_FAIL, DISK_HANGS, NO_TMPFILE = 0, 1, 2, 3, 4, 6
 KEPT_FULL, KEPT_WRITE_FAILS, KEPT_SYNC_FAILS, KEPT_HANGS, KEPT_NOT_MADE = range(7, 12)
@@ -62,7 +64,7 @@ class Disk:
 
     @contextlib.contextmanager
     def failing(self, fault: int) -> Iterator[Callable[[], bool]]:
-        """Yields a function that tells whether the fault has hit a kept file, or SYNCS_HANG a sync."""
+        """Yields a function that tells whether the fault has hit a kept file or a dump, or SYNCS_HANG a sync."""
         before = self.WATCH.unpack(self.watch)[1]
         with self.switch.at(fault):
             yield lambda: self.WATCH.unpack(self.watch)[1] > before

@@ -26,6 +26,12 @@ enum class DiskFault : int64_t {
   kSyncHangs,  // syncs of files take until this is over, and writes work
 };
 
+// The faults of the temporary files of snapshots, in the same switch.
+enum class DumpFault : int64_t {
+  kHangs = 100,  // writes take until this is over
+  kSlow,         // writes take a microsecond for each byte
+};
+
 // The content of the file that $COBNUT_DISK_WATCH names. By it a test follows the calls that change
 // the disk, and can stop the server before each. No other such call runs while one stands.
 struct DiskWatch {

@@ -33,9 +33,10 @@ struct FakeStore final : Store {
   SignalPointer sync() override { return synced; }
   void note_filled(Bytes) override {}
   StoreStats stats() const override { return {}; }
+  Status start(OutboxWriter*) override { return Ok{}; }
   void stop() override {}
   bool has_stopped() const override { return true; }
-  void await_stop() override {}
+  void join() override {}
 
   std::vector<FetchPointer> asked;                    // the submitted loads, which the test answers
   std::vector<std::string> old_columns, new_columns;  // seen at the start, and later
@@ -54,7 +55,7 @@ inline FakeStore& add_store(Server& server, StoreWrite write, const char* column
                                     .follows = follows},
                           .store_tuning = {.write_delay_ms = 0}};
   const auto store = std::make_shared<FakeStore>(map.name, map.store);
-  server.stores.open = [store](const MapDefinition&) { return StorePointer(store); };
+  server.stores.make_store = [store](const MapDefinition&) { return store; };
   Options options = server.options.current();
   options.maps = {map};
   ASSERT(server.maps.prepare(options).ok());

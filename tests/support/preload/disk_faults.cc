@@ -2,6 +2,7 @@
 // hangs, or the system allows no more threads. The file that $COBNUT_DISK_FAULT names says which (8
 // bytes, as the machine writes an int64_t): one of tests/support/disk_fault.h. It is mapped, so
 // that a test may change it while the server runs. So is the DiskWatch, if there is one.
+// $COBNUT_THREADS_MAX says how many threads the process can start in all.
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/stat.h>
@@ -16,6 +17,7 @@
 #include <cstdarg>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <mutex>
 #include <string>
 
@@ -26,6 +28,7 @@ namespace {
 
 using cobnut::test::DiskFault;
 using cobnut::test::DiskWatch;
+using cobnut::test::DumpFault;
 using cobnut::test::fail_with;
 using cobnut::test::hidden;
 using cobnut::test::map_file_named_by;
@@ -77,6 +80,28 @@ void wait_while_it_hangs(int fd) {
   while (is(is_kept ? DiskFault::kKeptHangs : DiskFault::kHangs)) usleep(1000);
 }
 
+bool is(DumpFault which) { return fault != nullptr && *fault == static_cast<int64_t>(which); }
+
+// The file of a full sync has no name.
+bool is_dump(int fd) {
+  struct stat file {};
+  if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) return false;
+  return file.st_nlink == 0 || Target{.fd = fd}.path().ends_with(".rdb");
+}
+
+void delay_dump(int fd, size_t size) {
+  if ((!is(DumpFault::kHangs) && !is(DumpFault::kSlow)) || !is_dump(fd)) return;
+  if (watch != nullptr) watch->hits++;
+  if (is(DumpFault::kSlow)) usleep(static_cast<useconds_t>(size));
+  while (is(DumpFault::kHangs)) usleep(1000);
+}
+
+bool may_start_thread() {
+  static std::atomic<int64_t> started{0};
+  const char* const most = getenv("COBNUT_THREADS_MAX");
+  return most == nullptr || started++ < strtoll(most, nullptr, 10);
+}
+
 ssize_t write_at(int fd, const void* bytes, size_t size, off_t offset) {
   wait_while_it_hangs(fd);
   const auto turn = take_turn("pwrite", {.fd = fd});
@@ -122,6 +147,11 @@ extern "C" ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) 
 }
 extern "C" ssize_t pwrite64(int fd, const void* bytes, size_t size, off_t offset) {
   return write_at(fd, bytes, size, offset);
+}
+extern "C" ssize_t write(int fd, const void* bytes, size_t size) {
+  static const auto write_bytes = hidden<ssize_t(int, const void*, size_t)>("write");
+  delay_dump(fd, size);
+  return write_bytes(fd, bytes, size);
 }
 extern "C" int open(const char* path, int flags, ...) {
   va_list more;
@@ -175,6 +205,7 @@ extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attribute
                               void* (*body)(void*), void* argument) noexcept {
   static const auto create =
       hidden<int(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*)>("pthread_create");
-  return is(DiskFault::kNoThreads) ? EAGAIN : create(thread, attributes, body, argument);
+  if (is(DiskFault::kNoThreads) || !may_start_thread()) return EAGAIN;
+  return create(thread, attributes, body, argument);
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)
