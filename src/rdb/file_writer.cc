@@ -93,7 +93,17 @@ void FileWriter::add_library(Bytes code) {
   out_.text(code);
 }
 
+// A slow disk takes long for a large value. It still shows its progress with each piece.
 Status FileWriter::write_out(Bytes bytes) {
+  constexpr size_t kPieceBytes = 64 << 10;
+  for (size_t at = 0; at < bytes.size(); at += kPieceBytes) {
+    if (Status written = write_piece(bytes.substr(at, kPieceBytes)); !written.ok()) return written;
+  }
+  return Ok{};
+}
+
+Status FileWriter::write_piece(Bytes bytes) {
+  const DiskWait::Scope waits(disk_wait_);
   if (const Status room = reserve_.admit(file_, written_, bytes.size()); !room.ok()) {
     has_met_reserve_ = true;
     return failed("write", room.error());

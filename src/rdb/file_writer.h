@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/disk_reserve.h"
+#include "base/disk_wait.h"
 #include "base/result.h"
 #include "rdb/key_records.h"
 
@@ -32,6 +33,7 @@ class FileWriter {
 
   void keep_free(DiskReserve reserve) { reserve_ = reserve; }  // writes fail rather than take it
   bool has_met_reserve() const { return has_met_reserve_; }
+  void note_waits_in(DiskWait& wait) { disk_wait_ = &wait; }  // Each write counts as a wait.
 
   // Servers skip an auxiliary field whose name they do not know. Do not add one between a key and
   // its own auxiliary fields.
@@ -55,6 +57,7 @@ class FileWriter {
   Status failed(const char* what) const;  // by errno
   Status failed(const char* what, const std::string& why) const;
   Status write_out(Bytes bytes);
+  Status write_piece(Bytes bytes);
   void begin_sync();
   Status raise_version();
 
@@ -63,6 +66,7 @@ class FileWriter {
   const FileForm form_;
   Writer out_;
   DiskReserve reserve_;
+  DiskWait* disk_wait_ = nullptr;
   bool has_met_reserve_ = false;
   uint64_t written_ = 0, sync_begun_ = 0;  // bytes
   uint64_t sum_ = 0;

@@ -28,7 +28,12 @@ class Saver {
   };
   // BGSAVE. The file will hold all keys as they are now, while clients go on.
   virtual Begun begin(bool schedule) = 0;
-  virtual bool cancel() = 0;  // BGSAVE CANCEL. False: there is none
+  // BGSAVE CANCEL. It does not wait for the disk, so a complete file may still become dump.rdb.
+  // False: there is none.
+  virtual bool cancel() = 0;
+  // A BGSAVE that runs or is scheduled begins again. Its present file does not become dump.rdb
+  // after the return.
+  virtual void restart() = 0;
   // DEBUG RELOAD: reads all keys from the file. An error may leave some or none of them.
   struct Reload {
     bool flush = true;   // drops all keys first

@@ -22,6 +22,7 @@ class FullDisk final : public Saver {
   Status save() override { return Ok{}; }
   Begun begin(bool) override { return Begun::kBusy; }
   bool cancel() override { return false; }
+  void restart() override {}
   Status reload(const Reload&) override { return Ok{}; }
 
   mutable int passes = 0;

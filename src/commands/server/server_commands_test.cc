@@ -77,6 +77,7 @@ struct FailingSaver final : Saver {
   Status save() override { return Error{"the disk is full"}; }
   Begun begin(bool schedule) override { return schedule ? Begun::kFailed : Begun::kBusy; }
   bool cancel() override { return false; }
+  void restart() override {}
   Status reload(const Reload&) override { return save(); }
   bool refuses_writes() const override { return false; }
 };

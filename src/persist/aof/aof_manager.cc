@@ -422,7 +422,7 @@ void AofManager::turn_off(const Options& before) {
   server_.write_guards.set(WriteGuard::kLog, false);
   compactor_.cancel();
   // A BGSAVE that runs writes older keys than the log has, so it begins again.
-  if (server_.saving.saver->cancel()) server_.saving.saver->begin(true);
+  server_.saving.saver->restart();
   writer_.turn_off(fingerprint_of(dump_path(before)));
   feed_.remove_reader(writer_.reader());  // now, since what it has not taken would be lost
   keep_locations(false);

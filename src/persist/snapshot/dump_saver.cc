@@ -75,11 +75,13 @@ void DumpSaver::saved(uint64_t changes_before) {
   saving.changes_saved.store(changes_before);
   saving.last_save_s.store(now_s());
   set_last_ok(true);
+  retries_.store(false);
   saving.saves.fetch_add(1);
 }
 
 // A BGSAVE that runs has older data than the file that is about to become dump.rdb.
 void DumpSaver::discard_bgsave() {
+  if (server_.saving.running.load()) writer_.abandon();
   const MutexLock lock(replacing_);
   cancelled_.store(true);
 }
@@ -183,6 +185,7 @@ Saver::Begun DumpSaver::begin(bool schedule) {
   changes_before_ = changes();
   saving.began_s.store(now_s());
   cancelled_.store(false);
+  retries_.store(false);
   Result<Thread> started = start_thread(
       "bgsave", [this] { run(); }, ThreadKind::kSave);
   if (!started.ok()) {
@@ -196,11 +199,18 @@ Saver::Begun DumpSaver::begin(bool schedule) {
 }
 
 bool DumpSaver::cancel() {
-  const bool waits = again_.exchange(false);
-  if (!server_.saving.running.load()) return waits;
-  const MutexLock lock(replacing_);
+  const bool was_scheduled = again_.exchange(false);
+  const bool was_given_up = retries_.exchange(false);
+  if (!server_.saving.running.load()) return was_scheduled || was_given_up;
   cancelled_.store(true);
+  writer_.abandon();
   return true;
+}
+
+void DumpSaver::restart() {
+  if (!cancel()) return;
+  discard_bgsave();
+  begin(true);
 }
 
 void DumpSaver::begin_soon() {
@@ -211,16 +221,23 @@ void DumpSaver::begin_soon() {
   });
 }
 
+Result<std::unique_ptr<rdb::FileWriter>> DumpSaver::create_bgsave_file() {
+  const DiskWait::Scope waits(&writer_.disk_wait());
+  return rdb::FileWriter::create(path_, form_, "bgsave-");
+}
+
 Status DumpSaver::write_bgsave(bool* has_met_reserve) {
-  auto file = rdb::FileWriter::create(path_, form_, "bgsave-");
+  auto file = create_bgsave_file();
   if (!file.ok()) return Error{file.error()};
   (*file)->keep_free(reserve_);
+  (*file)->note_waits_in(writer_.disk_wait());
   const auto goes_on = [this]() -> Status {
     return cancelled_.load() ? Error{"cancelled"} : Status(Ok{});
   };
   write_origin(**file, origin_);
   writer_.write_side_data(**file);
   Status written = writer_.write_keys(**file, goes_on);
+  writer_.end();  // No writer waits while the file is synced, renamed or deleted.
   if (written.ok()) written = (*file)->finish();
   *has_met_reserve = (*file)->has_met_reserve();
   if (!written.ok()) return written;
@@ -249,8 +266,15 @@ void DumpSaver::run() {
   saving.last_took_s.store(took_ms / 1000);
   if (written.ok()) {
     saved(changes_before_);
+    stall_pause_ms_ = 0;
     log::info("save", "BGSAVE: %s is written ms=%lld", path_.c_str(),
               static_cast<long long>(took_ms));
+  } else if (retries_.load()) {
+    // Each attempt may pause writers again, so the pause doubles with each stall in a row.
+    stall_pause_ms_ = std::clamp(2 * stall_pause_ms_, kSavePauseMsMin, kDumpPauseMsMax);
+    save_retry_ms_.store(monotonic_clock_ms() + stall_pause_ms_);
+    log::info("save", "the disk has answered, so BGSAVE is tried again after seconds=%lld",
+              static_cast<long long>(stall_pause_ms_ / 1000));
   } else if (cancelled_.load()) {
     log::info("save", "BGSAVE was cancelled");
   } else {
@@ -280,10 +304,9 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
       [this, order, form, directory = options.dir, weak = std::weak_ptr(snapshot)] {
         const Status written = write_sync_snapshot(weak, order, directory, form);
         writer_.end();
-        if (const auto there = weak.lock()) {
-          note_snapshot(written.ok());
-          there->end(written);
-        }
+        const auto there = weak.lock();
+        if (there != nullptr || writer_.is_abandoned()) note_snapshot(written.ok());
+        if (there != nullptr) there->end(written);
         finished_.store(true);
       },
       ThreadKind::kSave);
@@ -294,6 +317,7 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
   }
   thread_ = std::move(*started);
   writer_.begin(form);
+  sync_snapshot_ = snapshot;
   server_.saving.began_s.store(now_s());
   server_.saving.snapshot_runs.store(true);
   snapshot_refused_ms_.store(0);
@@ -315,16 +339,24 @@ bool DumpSaver::has_room_in_memory() const {
   return 2 * (server_.budget.used() + bytes_spared(server_)) < available_memory();
 }
 
+Result<std::unique_ptr<rdb::FileWriter>> DumpSaver::create_sync_file(const std::string& directory,
+                                                                     const rdb::FileForm& form) {
+  const DiskWait::Scope waits(&writer_.disk_wait());
+  auto file = rdb::FileWriter::create_unnamed(directory, form);
+  if (file.ok()) (*file)->keep_free(reserve_);
+  if (!file.ok() && has_room_in_memory()) file = rdb::FileWriter::create_unnamed("", form);
+  return file;
+}
+
 // It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try
 // again.
 Status DumpSaver::write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapshot,
                                       const SyncSnapshot::Request& order,
                                       const std::string& directory, const rdb::FileForm& form) {
-  auto file = rdb::FileWriter::create_unnamed(directory, form);
-  if (file.ok()) (*file)->keep_free(reserve_);
-  if (!file.ok() && has_room_in_memory()) file = rdb::FileWriter::create_unnamed("", form);
+  auto file = create_sync_file(directory, form);
   if (!file.ok()) return Error{file.error()};
   rdb::FileWriter& writer = **file;
+  writer.note_waits_in(writer_.disk_wait());
   const auto grow = [&]() -> Status {
     if (ends_.load()) return Error{"the server stops"};
     const auto there = snapshot.lock();
@@ -333,13 +365,48 @@ Status DumpSaver::write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapsho
   };
   if (order.with_functions) writer_.write_side_data(writer);
   Status written = order.with_keys ? writer_.write_keys(writer, grow) : Ok{};
+  writer_.end();  // No writer waits while trailing_fields does, or while the file is deleted.
   if (!written.ok()) return written;
-  writer_.end();  // trailing_fields may wait, and nobody would write what is put aside meanwhile
   if (order.trailing_fields) {
     for (const auto& [name, text] : order.trailing_fields()) writer.add_aux_field(name, text);
   }
   written = writer.finish();
   return written.ok() ? grow() : std::move(written);
+}
+
+// ---- a disk that hangs
+
+void DumpSaver::watch_for_stall() {
+  if (!writer_.is_stalled() || checks_stall_.exchange(true)) return;
+  post_with_all_shards(server_, [this] {
+    give_up_if_stalled();
+    checks_stall_.store(false);
+  });
+}
+
+// The status becomes an error, but the write guard stays as it is: the save ends so that writes can
+// go on. REQUIRES: all shards are held.
+void DumpSaver::give_up_if_stalled() {
+  if (!writer_.is_stalled()) return;
+  if (server_.saving.running.load()) {
+    retries_.store(true);
+    cancelled_.store(true);
+    server_.saving.last_ok.store(false);
+  }
+  has_unreported_stall_.store(true);
+  writer_.abandon();
+}
+
+void DumpSaver::report_stall() {
+  if (!has_unreported_stall_.exchange(false)) return;
+  const std::string why = "its disk has made no progress for " +
+                          age_in_words(SnapshotWriter::kStallMs / 1000) + " while writes waited";
+  const bool is_bgsave = server_.saving.running.load();
+  if (const auto snapshot = sync_snapshot_.lock(); snapshot != nullptr && !is_bgsave)
+    snapshot->end(Error{why});
+  log::warning("save",
+               "%s is given up: %s. Writes go on, and it is tried again when the disk answers",
+               is_bgsave ? "BGSAVE" : "the snapshot for a full sync", why.c_str());
 }
 
 // ---- ten times a second
@@ -358,7 +425,11 @@ bool DumpSaver::save_point_reached() const {
 }
 
 void DumpSaver::tick() {
-  if (finished_.exchange(false)) {
+  const bool has_finished = finished_.exchange(false);
+  report_stall();  // before the next snapshot can begin
+  writer_.free_abandoned();
+  watch_for_stall();
+  if (has_finished) {
     thread_.join();
     // As soon as one flag is clear, a loop may begin the next thread and set the other flag.
     if (!server_.saving.running.exchange(false)) server_.saving.snapshot_runs.store(false);
@@ -368,7 +439,7 @@ void DumpSaver::tick() {
   if (monotonic_clock_ms() - snapshot_refused_ms_.load() < kSnapshotFirstMs) return;
   if (again_.exchange(false)) return begin_soon();
   const bool waits = !server_.saving.last_ok.load() && monotonic_clock_ms() < save_retry_ms_.load();
-  if (!waits && save_point_reached()) begin_soon();
+  if (!waits && (retries_.load() || save_point_reached())) begin_soon();
 }
 
 // ---- before a command writes

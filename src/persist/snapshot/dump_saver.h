@@ -2,7 +2,8 @@
 // writes the snapshots of full syncs.
 //
 // BGSAVE has a thread of its own (snapshot_writer.h), and so has a snapshot for replicas. Only one
-// of them can run at a time, so each waits for the other.
+// of them can run at a time, so each waits for the other. The main thread gives either of them up
+// if it pauses writers while its disk hangs. The next one begins only after that thread has ended.
 #pragma once
 
 #include <atomic>
@@ -38,8 +39,8 @@ class DumpSaver final : public Saver {
   // Ends BGSAVE, whose file is dropped. The loops still run, since its thread locks shards.
   void end();
   void end_loading();  // clients are served from now on
-  // Joins the thread of a finished BGSAVE, and checks the save points. The main thread calls it ten
-  // times a second.
+  // Joins the thread of a finished BGSAVE, gives up one that stalls, and checks the save points.
+  // The main thread calls it ten times a second.
   void tick();
 
   // Whether a snapshot for replicas can begin now. If BGSAVE runs, the next one waits until the
@@ -58,6 +59,7 @@ class DumpSaver final : public Saver {
   Status save() override;
   Begun begin(bool schedule) override;
   bool cancel() override;
+  void restart() override;
   Status reload(const Reload& how) override;
   bool refuses_writes() const override;
 
@@ -68,11 +70,17 @@ class DumpSaver final : public Saver {
   void failed(const std::string& why, int64_t took_ms = 0, bool has_met_reserve = false);
   void saved(uint64_t changes_before);
   void discard_bgsave();
+  void watch_for_stall();
+  void give_up_if_stalled();
+  void report_stall();
   void begin_soon();
   void run();
   Status write_bgsave(bool* has_met_reserve);
   void note_snapshot(bool is_whole);
   bool has_room_in_memory() const;
+  Result<std::unique_ptr<rdb::FileWriter>> create_bgsave_file();
+  Result<std::unique_ptr<rdb::FileWriter>> create_sync_file(const std::string& directory,
+                                                            const rdb::FileForm& form);
   Status write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapshot,
                              const SyncSnapshot::Request& order, const std::string& directory,
                              const rdb::FileForm& form);
@@ -83,23 +91,28 @@ class DumpSaver final : public Saver {
   // Made by begin() and begin_snapshot(), joined by the main thread before SaveState::running or
   // SaveState::snapshot_runs ends.
   Thread thread_;
-  std::atomic<bool> cancelled_{false};  // BGSAVE is to end
-  std::atomic<bool> ends_{false};       // the process is about to end
-  std::atomic<bool> again_{false};      // another BGSAVE follows the one that runs
-  std::atomic<bool> finished_{false};   // the thread is to be joined
-  std::atomic<bool> beginning_{false};  // begin() is about to be called
-  uint64_t changes_before_ = 0;         // when the snapshot began, like the next four
+  std::atomic<bool> cancelled_{false};     // BGSAVE is to end
+  std::atomic<bool> ends_{false};          // the process is about to end
+  std::atomic<bool> again_{false};         // another BGSAVE follows the one that runs
+  std::atomic<bool> finished_{false};      // the thread is to be joined
+  std::atomic<bool> beginning_{false};     // begin() is about to be called
+  std::atomic<bool> checks_stall_{false};  // give_up_if_stalled() is about to be called
+  std::atomic<bool> has_unreported_stall_{false};
+  std::atomic<bool> retries_{false};  // a BGSAVE was given up, and no other save has begun since
+  std::weak_ptr<SyncSnapshot> sync_snapshot_;  // the last one for replicas
+  uint64_t changes_before_ = 0;                // when the snapshot began, like the next four
   std::string path_;
   rdb::FileForm form_;
   rdb::Origin origin_;
   DiskReserve reserve_;
   std::atomic<bool> has_met_reserve_{false};  // that is why the last BGSAVE has failed
   int64_t snapshot_pause_ms_ = 0;             // after a failed snapshot; else 0
+  int64_t stall_pause_ms_ = 0;                // after a BGSAVE that was given up; else 0
   // Monotonic times.
   std::atomic<int64_t> save_retry_ms_{0}, snapshot_retry_ms_{0};
   std::atomic<int64_t> snapshot_refused_ms_{0};  // because of a BGSAVE
-  // BGSAVE holds it while it renames its file to dump.rdb. So a thread that has cancelled the save
-  // knows that dump.rdb stays as it is.
+  // BGSAVE holds it while it renames its file to dump.rdb. So dump.rdb stays as it is after
+  // discard_bgsave().
   Mutex replacing_;
 };
 

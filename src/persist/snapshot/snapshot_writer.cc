@@ -22,6 +22,8 @@ constexpr uint64_t kPutAsideFirstBytes = QueueLimits::kQueueBytesMin / 2;
 // Paused writers resume when the names are this far below their limit.
 constexpr uint64_t kNamesResumeBytes = QueueLimits::kQueueBytesMin / 4;
 
+constexpr char kSnapshotAbandoned[] = "the snapshot was given up";
+
 }  // namespace
 
 struct SnapshotWriter::Target {
@@ -32,6 +34,7 @@ struct SnapshotWriter::Target {
 };
 
 void SnapshotWriter::begin(const rdb::FileForm& form) {
+  is_abandoned_.store(false);
   form_ = form;
   limits_ = QueueLimits::of(server_.options.current().maxmemory, server_.machine_bytes);
   side_data_ = SideDataCopy(server_.side_data, server_.shards.size());
@@ -67,6 +70,26 @@ void SnapshotWriter::resume_writers() {
   server_.resume_clients();
 }
 
+bool SnapshotWriter::is_stalled() const {
+  return server_.pauses.has(PauseReason::kSaverBehind) && disk_wait_.waited_ms() >= kStallMs;
+}
+
+void SnapshotWriter::abandon() {
+  is_abandoned_.store(true);
+  for (size_t i = 0; i < snapshots_.size(); i++) {
+    Leftover leftover = take_leftover(i);
+    const MutexLock lock(mutex_);
+    abandoned_.push_back(std::move(leftover));
+  }
+  resume_writers();
+}
+
+void SnapshotWriter::free_abandoned() {
+  std::vector<Leftover> freed;  // It outlives the lock.
+  const MutexLock lock(mutex_);
+  freed.swap(abandoned_);
+}
+
 // The thread may run before begin() has ended. Then it waits here, for the shards to be left.
 void SnapshotWriter::write_side_data(rdb::FileWriter& file) {
   SideDataCopy copy;
@@ -80,7 +103,9 @@ Status SnapshotWriter::write_keys(rdb::FileWriter& file, const std::function<Sta
   for (size_t i = 0; i < snapshots_.size(); i++) {
     if (Status written = write_shard(i, to); !written.ok()) return written;
   }
-  return cold.flush();
+  Status flushed = cold.flush();
+  if (is_abandoned()) return Error{kSnapshotAbandoned};  // the remaining shards have looked empty
+  return flushed;
 }
 
 Status SnapshotWriter::write_shard(size_t index, Target& to) {
@@ -135,8 +160,10 @@ Status SnapshotWriter::write_records(size_t index, int db, rdb::KeyRecords& reco
     yield_core();
     if (!is_cut) return Ok{};
     if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
-    with_shard(server_, index,
-               [&] { ASSERT(snapshots_[index].take_put_aside(kWalkSliceUs, &db, &records)); });
+    with_shard(server_, index, [&] {
+      if (!is_abandoned()) ASSERT(snapshots_[index].take_put_aside(kWalkSliceUs, &db, &records));
+    });
+    if (is_abandoned()) return Error{kSnapshotAbandoned};
   }
 }
 
@@ -192,13 +219,17 @@ Status SnapshotWriter::delay(uint64_t keys_before, Target& to) {
   return Ok{};
 }
 
+// REQUIRES: the shard is held.
+SnapshotWriter::Leftover SnapshotWriter::take_leftover(size_t index) {
+  Leftover leftover;
+  leftover.cold = snapshots_[index].take_cold();
+  leftover.databases = snapshots_[index].end();
+  return leftover;
+}
+
 void SnapshotWriter::end_shard(size_t index) {
-  std::vector<ShardSnapshot::Database> rest;  // is freed when the shard is not held any more
-  ColdKeys cold;                              // the same
-  with_shard(server_, index, [&] {
-    cold = snapshots_[index].take_cold();
-    rest = snapshots_[index].end();
-  });
+  Leftover leftover;
+  with_shard(server_, index, [&] { leftover = take_leftover(index); });
 }
 
 void SnapshotWriter::end() {

@@ -35,6 +35,7 @@ Status SyncSnapshot::grow(int file, uint64_t bytes) {
 }
 
 void SyncSnapshot::end(const Status& written) {
+  if (has_ended_.exchange(true)) return;
   if (!written.ok()) problem_ = written.error();
   state_.store(written.ok() ? State::kWhole : State::kFailed);
   if (on_change_) on_change_();

@@ -27,7 +27,7 @@ class SyncSnapshot {
     // Returns the auxiliary fields that end the file. The writing thread calls it after the last
     // key, and it may block.
     std::function<std::vector<std::pair<std::string, std::string>>()> trailing_fields;
-    // The file has grown, is whole, or has failed. The writing thread calls this often.
+    // The file has grown, is whole, or has failed. It is called often, on any thread.
     std::function<void()> on_change;
   };
   enum class State : uint8_t { kGrows, kWhole, kFailed };
@@ -46,12 +46,15 @@ class SyncSnapshot {
 
   // -- the writing thread
   Status grow(int file, uint64_t bytes);  // `bytes` is the new size. It duplicates `file`
+
+  // Only the first call counts. Another thread makes it if the writing one hangs.
   void end(const Status& written);
 
  private:
   const std::function<void()> on_change_;
   int file_ = -1;  // is set before bytes_ grows, as problem_ before state_ changes
   std::string problem_;
+  std::atomic<bool> has_ended_{false};
   std::atomic<uint64_t> bytes_{0};
   std::atomic<State> state_{State::kGrows};
 };
