@@ -39,13 +39,20 @@ class Session;
 // What must hold before the output of a session may leave (executor/waits/reply_gate.h).
 struct ReplyNeeds {
   AwaitedPositions positions;
+  uint64_t kernel =
+      0;  // the position of the session's last write, which the kernel must have (W10)
   uint32_t lease_losses = 0;  // with `lease`: as they were before the commands ran
   bool lease = false;         // this master has a lease again
   bool any = false;           // one of the above is needed
 
-  void add_positions(const AwaitedPositions& more, Awaits which = kAwaitsBoth) {
+  void add_positions(const AwaitedPositions& more, Awaits which = kAwaitsAll) {
     positions.raise(more, which);
     any |= positions.any();
+  }
+  void add_write(uint64_t position, Awaits which = kAwaitsAll) {
+    if ((which & kAwaitsKernel) == 0 || position <= kernel) return;
+    kernel = position;
+    any = true;
   }
   void add_lease(uint32_t losses_before) {
     if (!lease) lease_losses = losses_before;

@@ -245,7 +245,7 @@ TEST_CASE_FIXTURE(Shared, "reader: its reply waits for what the shard and the ke
   shard_of("k").log_needs = AwaitedPositions::both(77);
   reader.run("get k");
   CHECK_EQ(reader.needs.disk, 77);
-  CHECK_EQ(reader.awaits, kAwaitsBoth);
+  CHECK_EQ(reader.awaits, kAwaitsAll);
   reader.run("get weak:k");
   CHECK_EQ(reader.awaits, kAwaitsBackups);
 }

@@ -232,7 +232,8 @@ constexpr MapField kMapFields[] = {
                 Bytes text) { return read_enumerator(kMapFsyncNames, text, map.appendfsync); },
      .text = [](const Map& map) { return enumerator_text(kMapFsyncNames, map.appendfsync); },
      .allowed = "always, everysec, no or server",
-     .doc = "With everysec or no, replies about the map do not wait for the disk."},
+     .doc = "Under a stronger policy of the server, with everysec writes wait only for the kernel, "
+            "and with no for nothing."},
     {.name = "backup-count",
      .read = read_map_backup_count,
      .text =

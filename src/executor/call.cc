@@ -88,7 +88,7 @@ Awaits Call::awaits_of_keys(const Effects& effects) const {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kLoop || spec.route == Route::kQueued || (spec.flags & kMayYield))
     return kAwaitsNothing;
-  if (spec.keys.first == 0 || (spec.flags & kUsesOtherKeys)) return kAwaitsBoth;
+  if (spec.keys.first == 0 || (spec.flags & kUsesOtherKeys)) return kAwaitsAll;
   Awaits awaits = kAwaitsNothing;
   for_each_key(spec, request_.args, [&](const Key& key) {
     awaits |= effects.maps().policy_of(keys.db(), key.bytes).awaits;

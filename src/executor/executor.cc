@@ -350,24 +350,22 @@ void Executor::send_to_wait(const Request& request) {
 }
 
 [[gnu::noinline]] void Executor::gate_replies() {
-  const AwaitedPositions needs_of_reads = home_.locks.take_log_needs();
-  std::optional<AwaitedPositions> needs_of_writes;
+  const AwaitedPositions needs = home_.locks.take_log_needs();
+  std::optional<uint64_t> written;
   const Request* gated = nullptr;  // the last request that waits for all of its positions
   for (const Request& request : std::span(batch_, batch_size_)) {
     if (gated != nullptr && request.spec == gated->spec && request.session == gated->session)
       continue;
     const bool writes = request.spec != nullptr && may_have_written(*request.spec);
-    if (request.spec == nullptr || (!writes && !needs_of_reads.any())) continue;
+    if (request.spec == nullptr || (!writes && !needs.any())) continue;
     // PING, say, shows nothing of what others have changed.
     if (request.args.key_count() == 0 && request.spec->route != Route::kQueued) continue;
     if (std::ranges::find(refused_, &request) != refused_.end()) continue;
-    if (writes && !needs_of_writes) {
-      needs_of_writes = needs_of_write(*request.spec, server_);
-      needs_of_writes->raise(needs_of_reads);
-    }
+    if (writes && !written) written = position_of_write(*request.spec, server_);
     const Awaits awaits = home_.locks.take_awaits(request);
-    request.session->reply_needs.add_positions(writes ? *needs_of_writes : needs_of_reads, awaits);
-    if (awaits == kAwaitsBoth) gated = &request;
+    request.session->reply_needs.add_positions(needs, awaits);
+    if (writes) request.session->reply_needs.add_write(*written, awaits);
+    if (awaits == kAwaitsAll) gated = &request;
   }
 }
 
@@ -423,10 +421,12 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   }
   close_output();
   home_.locks.unlock_all();
-  AwaitedPositions needs = home_.locks.take_log_needs();
-  needs.raise(needs_of_write(*request.spec, server_));
-  if (reply_reveals_keys(*request.spec, server_.backups) && refused_.empty())
-    session.reply_needs.add_positions(needs, home_.locks.take_awaits(request));
+  const AwaitedPositions needs = home_.locks.take_log_needs();
+  if (reply_reveals_keys(*request.spec, server_.backups) && refused_.empty()) {
+    const Awaits awaits = home_.locks.take_awaits(request);
+    session.reply_needs.add_positions(needs, awaits);
+    session.reply_needs.add_write(position_of_write(*request.spec, server_), awaits);
+  }
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);
   return session.state() == Session::State::kIdle ? Gathered::kLater : Gathered::kNothing;
 }

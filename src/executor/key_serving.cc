@@ -57,7 +57,7 @@ class ServedMessage final : public Message {
   Output output_;
   uint64_t took_ns_ = 0;
   std::string error_tag_;
-  Awaits awaits_ = kAwaitsBoth;
+  Awaits awaits_ = kAwaitsAll;
   std::optional<uint32_t> lease_losses_;  // if the reply depends on the lease (reply_gate.h)
 };
 

@@ -25,13 +25,16 @@ constexpr size_t kWriteMost = 1024 * 1024 + 1024;
 
 static_assert(sizeof(Connection) <= 512, "jemalloc would take 640 bytes for each");
 
-Connection::Connection(LoopThread& loop, std::shared_ptr<ClientInfo> info)
-    : Session(std::move(info)), loop_(loop), stream_(*this) {}
+Connection::Connection(std::shared_ptr<ClientInfo> info)
+    : Session(std::move(info)), stream_(*this) {}
 
 Connection::~Connection() = default;
 
+// A member for it would take the connection above 512 bytes.
+inline LoopThread& Connection::thread() const { return *static_cast<LoopThread*>(info().loop); }
+
 bool Connection::open(Loop& loop) {
-  Server& server = loop_.home().server;
+  Server& server = thread().home().server;
   const std::shared_ptr<const TlsContext> tls = info().tls ? server.tls.get().clients : nullptr;
   if (info().tls && tls == nullptr) {  // tls-port was turned off a moment ago
     ::close(info().fd);
@@ -48,7 +51,7 @@ void Connection::refuse(Bytes reply) {
   output.open(nullptr);
   output.append(reply);
   output.close();
-  loop_.home().sessions.touch(*this);
+  thread().home().sessions.touch(*this);
 }
 
 // What the parser knows to be missing of the argument that is arriving, with its line end.
@@ -61,7 +64,7 @@ size_t Connection::missing_bytes() const {
 Stream::Owner::Room Connection::on_room() {
   const size_t missing = missing_bytes();
   const Arena::Window window =
-      input.window(loop_.home().arena, std::clamp(missing, kReadLeast, kRoomMost));
+      input.window(thread().home().arena, std::clamp(missing, kReadLeast, kRoomMost));
   const auto room = static_cast<size_t>(window.end - window.begin);
   // What comes with the header of a big argument has to be copied into its block.
   if (expects_big_arg_ && missing <= kReadLeast) [[unlikely]]
@@ -70,23 +73,23 @@ Stream::Owner::Room Connection::on_room() {
 }
 
 void Connection::on_read(size_t bytes) {
-  HomeLoop& home = loop_.home();
+  HomeLoop& home = thread().home();
   input.received(home.arena, bytes);
   home.counters.net_input_bytes.add(bytes);
   home.counters.reads.add();
   info().received_bytes.add(bytes);
-  info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
+  info().last_active_ms.store(thread().now_ms(), std::memory_order_relaxed);
   home.sessions.ready(*this);
   if (bytes >= kReadLeast) [[unlikely]]
     look_for_big_arg();
-  if (home.arena.used() > Executor::kTurnBytes) loop_.run_early_turn();
+  if (home.arena.used() > Executor::kTurnBytes) thread().run_early_turn();
 }
 
 // A big argument gets its block at the end of a turn. Without an early turn, the next reads would
 // take all of the argument into the input.
 void Connection::look_for_big_arg() {
   const bool may_have_begun = expects_big_arg_ || input.unread().size() >= kReadMost;
-  if (may_have_begun && missing_bytes() == 0 && state() == State::kReady) loop_.run_early_turn();
+  if (may_have_begun && missing_bytes() == 0 && state() == State::kReady) thread().run_early_turn();
   expects_big_arg_ = input.has_big_args();
 }
 
@@ -116,7 +119,7 @@ bool Connection::outlives_peer() const {
                                 PauseReason::kClusterFailover, PauseReason::kClosedSlots,
                                 PauseReason::kLeaseLapsed};
   if (closing) return false;
-  if (state() == State::kPostponed) return !loop_.home().server.pauses.now().has_any_of(kPauses);
+  if (state() == State::kPostponed) return !thread().home().server.pauses.now().has_any_of(kPauses);
   return state() == State::kReady || state() == State::kDeferred;
 }
 
@@ -144,10 +147,10 @@ bool Connection::write_some() {
     int error = 0;
     const int64_t written = stream_.try_write({pieces, count}, &error);
     if (written < 0) return on_write_error(error);
-    loop_.home().counters.net_output_bytes.add(static_cast<uint64_t>(written));
-    loop_.home().counters.writes.add();
+    thread().home().counters.net_output_bytes.add(static_cast<uint64_t>(written));
+    thread().home().counters.writes.add();
     info().sent_bytes.add(static_cast<uint64_t>(written));
-    if (written > 0) info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
+    if (written > 0) info().last_active_ms.store(thread().now_ms(), std::memory_order_relaxed);
     output.consume(static_cast<size_t>(written));
     if (static_cast<size_t>(written) < total) return false;
   }
@@ -157,7 +160,7 @@ bool Connection::write_some() {
 void Connection::flush() {
   if (stream_.closing()) return output.clear();
   if (output.is_cut()) return close_over_limit();
-  if (loop_.home().gate.withholds(*this)) [[unlikely]]
+  if (thread().home().gate.withholds(*this)) [[unlikely]]
     return keep_unwritten();
   if (!stream_.awaits_writable() && !write_some() && !stream_.closing()) stream_.await_writable();
   if (stream_.closing()) return output.clear();  // writing failed; what is left lies in the arena
@@ -181,7 +184,7 @@ void Connection::finish() {
   const auto heir = std::move(info().heir);
   if (heir == nullptr) return info().is_dismissed() ? linger() : close();
   closing = true;
-  loop_.home().server.clients.remove(info().id);
+  thread().home().server.clients.remove(info().id);
   (*heir)(stream_.release());
 }
 
@@ -190,7 +193,7 @@ void Connection::dismiss() {
   if (state() == State::kDeferred) return;
   closing = true;
   if (state() == State::kBlocked) wake_client(info(), UnblockReason::kRoleChanged);
-  loop_.home().sessions.touch(*this);
+  thread().home().sessions.touch(*this);
 }
 
 void Connection::linger() {
@@ -199,8 +202,8 @@ void Connection::linger() {
   if (awaits_reply || lingers_) return;
   lingers_ = true;
   stream_.end_writing();
-  info().last_active_ms.store(loop_.now_ms(), std::memory_order_relaxed);
-  loop_.home().server.clients.remove(info().id);
+  info().last_active_ms.store(thread().now_ms(), std::memory_order_relaxed);
+  thread().home().server.clients.remove(info().id);
 }
 
 bool Connection::has_lingered(int64_t now_ms) const {
@@ -209,7 +212,7 @@ bool Connection::has_lingered(int64_t now_ms) const {
 }
 
 void Connection::on_writable() {
-  HomeLoop& home = loop_.home();
+  HomeLoop& home = thread().home();
   home.server.options.announce(home.index);  // the poll was quiet
   flush();
 }
@@ -217,17 +220,17 @@ void Connection::on_writable() {
 void Connection::resume_if_drained() {
   if (state() != State::kStalled || output.bytes() > Executor::kOutputResume) return;
   unstall();
-  loop_.home().sessions.ready(*this);
+  thread().home().sessions.ready(*this);
 }
 
 void Connection::check_output_limits() {
   resume_if_drained();
-  const OutputLimit& limit = output_limit_of(*this, loop_.home().server.options.current());
+  const OutputLimit& limit = output_limit_of(*this, thread().home().server.options.current());
   const auto owed = static_cast<int64_t>(output.held_bytes());
   const bool over_hard = limit.hard > 0 && owed > limit.hard;
   bool over_soft = limit.soft > 0 && owed > limit.soft;
   if (over_soft) {
-    over_soft = output.excess_ms(loop_.now_ms()) >= limit.soft_seconds * 1000;
+    over_soft = output.excess_ms(thread().now_ms()) >= limit.soft_seconds * 1000;
   } else {
     output.end_excess();
   }
@@ -246,33 +249,33 @@ void Connection::report_output_limit() {
       "net", "client %s is closed: its replies %s owed_bytes=%zu", info().address.c_str(),
       lacks_memory ? "cannot be buffered for lack of memory" : "exceed client-output-buffer-limit",
       output.held_bytes());
-  loop_.home().counters.output_buffer_limit_disconnections.add();
+  thread().home().counters.output_buffer_limit_disconnections.add();
 }
 
 void Connection::close() {
   if (stream_.closing()) return;
   closing = true;
   stream_.close();
-  loop_.home().server.clients.remove(info().id);
+  thread().home().server.clients.remove(info().id);
 }
 
 void Connection::on_handshake(const TlsSession& tls) {
   if (const std::vector<std::string> names = tls.peer_names(); !names.empty() && !closing)
-    loop_.home().server.users.log_in_by_certificate(*this, names);
+    thread().home().server.users.log_in_by_certificate(*this, names);
 }
 
 void Connection::on_closed() {
   handle_closed_ = true;
   output.clear();
   if (state() == State::kDeferred) return;
-  if (state() == State::kBlocked && !loop_.home().blocked.end_block(*this)) return;
-  loop_.destroy(*this);
+  if (state() == State::kBlocked && !thread().home().blocked.end_block(*this)) return;
+  thread().destroy(*this);
 }
 
 bool Connection::on_completed() {
   if (info().is_dismissed()) closing = true;
   if (!handle_closed_) return true;
-  loop_.destroy(*this);
+  thread().destroy(*this);
   return false;
 }
 
@@ -283,9 +286,9 @@ void Connection::on_waiting() {
 
 // What is pushed may tell of a change that is not on disk yet, or not on the backups.
 void Connection::on_pushed() {
-  output.set_limit(output_bytes_max(*this, loop_.home().server.options.current()));
-  need_all_changes(*this, loop_.home().server);
-  loop_.home().sessions.touch(*this);
+  output.set_limit(output_bytes_max(*this, thread().home().server.options.current()));
+  need_all_changes(*this, thread().home().server);
+  thread().home().sessions.touch(*this);
 }
 
 bool Connection::idle_since(int64_t monotonic_ms) {

@@ -26,7 +26,7 @@ class LoopThread;
 
 class Connection final : private Stream::Owner, public Session {
  public:
-  Connection(LoopThread& loop, std::shared_ptr<ClientInfo> info);
+  explicit Connection(std::shared_ptr<ClientInfo> info);  // REQUIRES: its loop is a LoopThread
   ~Connection() override;
 
   bool open(Loop& loop);     // takes info().fd; false: it is to be destroyed
@@ -60,6 +60,7 @@ class Connection final : private Stream::Owner, public Session {
   void on_waiting() override;
   void on_pushed() override;
 
+  LoopThread& thread() const;
   size_t missing_bytes() const;
   void look_for_big_arg();
   bool done() const;
@@ -73,7 +74,6 @@ class Connection final : private Stream::Owner, public Session {
   void close_over_limit();
   void resume_if_drained();
 
-  LoopThread& loop_;
   Stream stream_;
 };
 

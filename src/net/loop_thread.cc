@@ -219,7 +219,7 @@ void LoopThread::check_idleness() {
 
 void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   server_.clients.add(client);
-  auto* connection = new Connection(*this, std::move(client));
+  auto* connection = new Connection(std::move(client));
   connection->client.local = connection->info().local;
   connection->client.routed = server_.cluster.shows_slots();
   server_.users.begin_as_default(*connection, connection->info().needs_no_login);

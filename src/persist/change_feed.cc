@@ -93,7 +93,7 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   const AwaitedPositions after = AwaitedPositions::both(position);
   const auto raise = [&](int db, const Key& key) {
     const Awaits awaits =
-        effects.has_weaker_maps() ? effects.maps().policy_of(db, key.bytes).awaits : kAwaitsBoth;
+        effects.has_weaker_maps() ? effects.maps().policy_of(db, key.bytes).awaits : kAwaitsAll;
     server_.shards.of(key.position).log_needs.raise(after, awaits);
   };
   // No map weakens what a record without a key waits for.

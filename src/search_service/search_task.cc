@@ -32,7 +32,7 @@ void SearchTask::perform(Reply& reply) {
   if (may_yield()) {
     if (ok()) need_all_changes(session(), server);
   } else if (effects() != nullptr && effects()->has_weaker_maps()) {
-    effects()->note_touched(kAwaitsBoth);
+    effects()->note_touched(kAwaitsAll);
   }
 }
 

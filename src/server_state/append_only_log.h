@@ -3,7 +3,8 @@
 // A position is a number of bytes that went into the log since the process began. With appendfsync
 // always each shard knows the position of its last change. A reply depends on the highest one of
 // the shards that were held for it, and leaves when the disk has all up to there (reply_gate.h).
-// With the other policies, the reply to a write leaves when the kernel has its change (W10).
+// With the other policies, the reply to a write leaves when the kernel has its change (W10). So it
+// does for a map with appendfsync everysec on a server with always.
 #pragma once
 
 #include <atomic>
@@ -64,10 +65,11 @@ class AppendOnlyLog {
 
 // The state of the AOF that INFO and the command path read. Any thread.
 struct AppendOnlyLogState {
-  AppendOnlyLog* log = nullptr;            // fixed before the loops start; nullptr in tests
-  std::atomic<bool> on{false};             // appendonly
-  std::atomic<bool> gates_replies{false};  // replies wait for the disk: appendfsync always
-  std::atomic<uint64_t> durable{0};        // the position up to which all is on disk
+  AppendOnlyLog* log = nullptr;                // fixed before the loops start; nullptr in tests
+  std::atomic<bool> on{false};                 // appendonly
+  std::atomic<bool> gates_replies{false};      // replies wait for the disk: appendfsync always
+  std::atomic<bool> has_everysec_maps{false};  // The server's appendfsync is stronger than theirs.
+  std::atomic<uint64_t> durable{0};            // the position up to which all is on disk
 
   // The disk has failed, and what it has is not known. Until all keys are written once more,
   // replies that would wait become errors, and commands that write are refused.
@@ -82,12 +84,15 @@ struct AppendOnlyLogState {
     return gates_replies.load() && position > durable.load();
   }
 
-  // Whether replies to writes wait for the kernel (W10), and not for the disk.
-  bool gates_writes() const { return on.load() && !gates_replies.load() && log != nullptr; }
-  // True: the kernel has the changes up to this position, or nobody has to wait for that. It writes
-  // them if it can do so at once.
+  // Whether replies to writes wait for the kernel (W10). A wait for the disk includes that, but
+  // some maps may skip it.
+  bool gates_writes() const {
+    return on.load() && (!gates_replies.load() || has_everysec_maps.load()) && log != nullptr;
+  }
+  // True: the kernel has the changes up to this position, or the log is off. It writes them if it
+  // can do so at once.
   bool hand_to_kernel(uint64_t position) const {
-    if (!gates_writes() || position <= in_kernel.load()) return true;
+    if (!on.load() || position <= in_kernel.load()) return true;
     log->try_write();
     return position <= in_kernel.load();
   }

@@ -36,14 +36,29 @@ EvictionSettings eviction_settings(const Options& options) {
   return settings;
 }
 
+Awaits awaits_of(const MapDefinition& map, const Options& options) {
+  Awaits awaits = map.backup_count == 0 ? kAwaitsNothing : kAwaitsBackups;
+  if (!map.persistence) return awaits;
+  const AppendFsync own = map.appendfsync.value_or(options.appendfsync);
+  if (own == AppendFsync::kAlways || own == options.appendfsync)
+    awaits |= kAwaitsDisk | kAwaitsKernel;
+  if (own == AppendFsync::kEverysec) awaits |= kAwaitsKernel;
+  return awaits;
+}
+
+bool has_map_that_awaits_only_kernel(const MapTable& maps) {
+  bool has_one = false;
+  for_maps(maps.sets().weaker, [&](MapNumber map) {
+    has_one |= (maps[map].awaits & (kAwaitsDisk | kAwaitsKernel)) == kAwaitsKernel;
+  });
+  return has_one;
+}
+
 MapPolicy policy_of(const MapDefinition& map, const Options& options) {
   using enum EvictionOrder;
   constexpr EvictionOrder kOrders[] = {kLru, kLfu, kRandom, kTtl, kNone};  // by MapEviction
   const EvictionSettings of_server = eviction_settings(options);
   const std::optional<MapEviction> eviction = map.store.mirrors ? MapEviction::kNone : map.eviction;
-  const bool awaits_disk =
-      map.persistence && (map.appendfsync == AppendFsync::kAlways ||
-                          map.appendfsync.value_or(options.appendfsync) == options.appendfsync);
   return {.name = map.name,
           .ttl_ms = map.ttl_ms,
           .ttl_on_write = map.ttl_on == TtlOn::kWrite,
@@ -55,8 +70,7 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
           .only_expiring = eviction ? eviction == MapEviction::kTtl : of_server.only_expiring,
           .is_logged = map.persistence,
           .is_tiered = map.tier,
-          .awaits = static_cast<Awaits>((awaits_disk ? kAwaitsDisk : 0) |
-                                        (map.backup_count == 0 ? 0 : kAwaitsBackups))};
+          .awaits = awaits_of(map, options)};
 }
 
 // The tier goes by last uses under all policies that note them.
@@ -211,6 +225,7 @@ void Maps::install(const MapTablePointer& after) {
   any_limit_.store(sets.limited != 0);
   any_evicts_.store((sets.evicted_first | sets.evicted_last) != 0);
   server_.write_guards.set(WriteGuard::kMaps, sets.limited != 0);
+  server_.aof.has_everysec_maps.store(has_map_that_awaits_only_kernel(*after));
   server_.aof.lacks_keys.store(sets.unlogged != 0 || !after->refilled().empty());
   // Effects restarts these TTLs when a command ends.
   if (sets.ttl_on_write != 0) server_.change_listeners.listen();

@@ -16,7 +16,7 @@ struct AwaitedPositions {
 
   static AwaitedPositions both(uint64_t position) { return {position, position}; }
   bool any() const { return (disk | backups) != 0; }
-  void raise(const AwaitedPositions& to, Awaits which = kAwaitsBoth) {
+  void raise(const AwaitedPositions& to, Awaits which = kAwaitsAll) {
     if (which & kAwaitsDisk) disk = std::max(disk, to.disk);
     if (which & kAwaitsBackups) backups = std::max(backups, to.backups);
   }

@@ -8,21 +8,26 @@ from tests.harness import within
 from tests.harness.fixtures.held_replies import KEYS, QUIET_SECONDS, Probe, backup_probe, requests_of, with_keys
 from tests.harness.fixtures.maps import DURABLE, MapFixture
 from tests.harness.marks import long
-from tests.harness.preload import DISK_HANGS
+from tests.harness.preload import DISK_HANGS, SYNCS_HANG
 from tests.harness.requests import lines, run
 from tests.harness.resp import as_text
 
 from .ways import block
 
 
-def disk_probe(fixture: MapFixture, weak: str) -> Probe:
+def disk_probe(fixture: MapFixture, weak: str, fault: int = DISK_HANGS) -> Probe:
     disk = fixture.disk()
-    return Probe(fixture, fixture.server({"weak:*": weak, "safe:*": "ttl 1h"}, *DURABLE), lambda: disk.at(DISK_HANGS))
+    return Probe(fixture, fixture.server({"weak:*": weak, "safe:*": "ttl 1h"}, *DURABLE), lambda: disk.at(fault))
 
 
 def test_wait_for_disk(fixture: MapFixture) -> None:
-    """while the disk hangs, only requests that keep to a map with appendfsync everysec are answered"""
-    disk_probe(fixture, "appendfsync everysec").check_all()
+    """while the disk hangs, only requests that keep to a map with appendfsync no are answered"""
+    disk_probe(fixture, "appendfsync no").check_all()
+
+
+def test_wait_for_sync(fixture: MapFixture) -> None:
+    """while syncs hang, only requests that keep to a map with appendfsync everysec are answered"""
+    disk_probe(fixture, "appendfsync everysec", SYNCS_HANG).check_all()
 
 
 @long

@@ -47,7 +47,8 @@ class ServerHost final : public MigrationHost {
   SlotState state_of(uint32_t slot) const override { return server_.cluster.slots.state(slot); }
   uint64_t position() const override { return server_.replication.replication->position(); }
   bool is_answered(uint64_t at) const override {
-    return server_.aof.hand_to_kernel(at) && server_.backups.is_answered(at);
+    if (server_.aof.gates_writes() && !server_.aof.hand_to_kernel(at)) return false;
+    return server_.backups.is_answered(at);
   }
   void with_all_shards(const Job& job) override;
   bool write(uint64_t role_epoch, const Job& job) override;

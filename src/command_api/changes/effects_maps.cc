@@ -90,13 +90,13 @@ bool Effects::log_may_lack(int db, const Key& key) const {
 void Effects::note_touched(const Request& request, Awaits awaits) {
   touched_ |= awaits;
   if (transaction_depth_ > 0) return;
-  if (touched_ != kAwaitsBoth) weaker_replies_.emplace_back(&request, touched_);
+  if (touched_ != kAwaitsAll) weaker_replies_.emplace_back(&request, touched_);
   touched_ = kAwaitsNothing;
 }
 
 Awaits Effects::take_awaits(const Request& request) {
   const auto noted = std::ranges::find(weaker_replies_, &request, &WeakerReply::first);
-  if (noted == weaker_replies_.end()) return kAwaitsBoth;
+  if (noted == weaker_replies_.end()) return kAwaitsAll;
   const Awaits awaits = noted->second;
   weaker_replies_.erase(noted);
   return awaits;

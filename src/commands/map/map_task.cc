@@ -44,7 +44,7 @@ void MapTask::call_for_each_key(KeyScan::Plan plan,
     if (!visit(at) || !ok()) return KeyScan::Next::kStop;
     return waits_for_store_ ? KeyScan::Next::kRetry : KeyScan::Next::kKey;
   });
-  session().reply_needs.add_positions(step_positions(), keys_done_ == 0 ? kAwaitsBoth : awaits_);
+  session().reply_needs.add_positions(step_positions(), keys_done_ == 0 ? kAwaitsAll : awaits_);
 }
 
 // A slice also needs the shards to which blocked clients move elements. Only its own shard tells

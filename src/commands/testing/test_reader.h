@@ -59,7 +59,7 @@ class TestReader {
   // What the reply to the last batch has to wait for. It is set only if somebody listens to
   // changes.
   AwaitedPositions needs;
-  Awaits awaits = kAwaitsBoth;
+  Awaits awaits = kAwaitsAll;
 
  private:
   void prefetch(const Request& request) const {

@@ -212,9 +212,10 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   output_.close();
   for (Shard* shard : shards.all()) shard->publish_memory();
   Effects& effects = shards.effects();
-  AwaitedPositions needs = effects.finish_records();
-  needs.raise(needs_of_write(*spec_, server));
-  log_needs_.raise(needs, effects.take_awaits(request));
+  const AwaitedPositions needs = effects.finish_records();
+  const Awaits awaits = effects.take_awaits(request);
+  log_needs_.raise(needs, awaits);
+  if (awaits & kAwaitsKernel) written_ = std::max(written_, position_of_write(*spec_, server));
   // Clients hear of a change before its author has the reply. The author itself hears of it after
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only
   // leaves when this function has ended, so there both are possible: the reply is posted first.
@@ -314,8 +315,10 @@ void DeferredCommand::reply() {
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
   if (outcome_ == Outcome::kRan ? reply_reveals_keys(*spec_, home_.server.backups)
-                                : shows_absent_key(error_tag_))
+                                : shows_absent_key(error_tag_)) {
     session_.reply_needs.add_positions(log_needs_);
+    session_.reply_needs.add_write(written_);
+  }
   if (outcome_ != Outcome::kRan && shows_absent_key(error_tag_))
     need_outbox_removals(session_, home_.server);
   // The reply gate may have dropped the replies before this one.

@@ -131,6 +131,7 @@ class DeferredCommand final : public Message {
   Outcome outcome_ = Outcome::kRan;
   uint64_t took_ns_ = 0;
   AwaitedPositions log_needs_;  // the AOF and backup positions that the reply must wait for
+  uint64_t written_ = 0;        // the position that the kernel must have (W10)
   std::string error_tag_;
   RequestWait request_wait_;
   DeferredCommand* next_ = nullptr;  // the next write of the same pipeline, which has already run

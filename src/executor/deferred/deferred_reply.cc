@@ -29,7 +29,7 @@ void DeferredReply::send(const Write& write) {
 
 void DeferredReply::send(Output& output, Bytes error_tag) {
   home_->clock.begin_batch();  // The options may have changed since the last batch.
-  session_.reply_needs.add_positions(needs_of_write(spec_, home_->server));
+  session_.reply_needs.add_write(position_of_write(spec_, home_->server));
   send_deferred_reply(*home_, request(),
                       {.ns = work_ns_, .error_tag = error_tag, .after_wait = true}, output,
                       lease_losses_ ? &*lease_losses_ : nullptr);

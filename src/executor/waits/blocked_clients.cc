@@ -80,7 +80,7 @@ void BlockedClients::served(const KeyWait& wait, Output& reply, uint64_t took_ns
   if (wait.sources > 1) forget_keys(server_, session->blocked->keys, mailbox_);
   // The changes that the reply shows were appended to the log before the message was posted.
   need_all_changes(*session, server_, awaits);
-  session->reply_needs.add_positions(needs_of_write(wait.spec, server_), awaits);
+  session->reply_needs.add_write(position_of_write(wait.spec, server_), awaits);
   end_wait(*session, reply, took_ns, error_tag);
 }
 

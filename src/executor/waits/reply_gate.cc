@@ -19,8 +19,8 @@ struct ConditionState {
   Bytes error;  // kLost: what the client is told
 };
 
-ConditionState backups_have(const Server& server, const AwaitedPositions& awaited) {
-  switch (server.backups.fate_of(awaited.backups)) {
+ConditionState backups_have(const Server& server, const ReplyNeeds& needs) {
+  switch (server.backups.fate_of(needs.positions.backups)) {
     case BackupState::Fate::kLeaves:
       break;
     case BackupState::Fate::kUnbacked:
@@ -35,8 +35,12 @@ ConditionState backups_have(const Server& server, const AwaitedPositions& awaite
 
 // After a crash, a master with appendfsync always counts as a complete copy (I30). So its disk must
 // have every change for which the reply waited for the backups.
-ConditionState disk_has(const Server& server, const AwaitedPositions& awaited) {
-  if (!server.aof.hand_to_kernel(awaited.disk)) return {ConditionState::Is::kPending};
+ConditionState disk_has(const Server& server, const ReplyNeeds& needs) {
+  const AwaitedPositions& awaited = needs.positions;
+  // Without appendfsync always, the kernel stands in for the disk.
+  const uint64_t written =
+      std::max(needs.kernel, server.aof.gates_replies.load() ? 0 : awaited.disk);
+  if (!server.aof.hand_to_kernel(written)) return {ConditionState::Is::kPending};
   const uint64_t position =
       std::max(awaited.disk, server.backups.gates_replies.load() ? awaited.backups : 0);
   if (!server.aof.must_wait(position)) return {};
@@ -46,14 +50,14 @@ ConditionState disk_has(const Server& server, const AwaitedPositions& awaited) {
 
 // Code that changes the state of one of these conditions calls Server::positions_moved()
 // afterwards.
-constexpr ConditionState (*kPositionConditions[])(const Server&, const AwaitedPositions&) = {
-    backups_have, disk_has};
+constexpr ConditionState (*kPositionConditions[])(const Server&, const ReplyNeeds&) = {backups_have,
+                                                                                       disk_has};
 
-ConditionState standing_of(const Server& server, const AwaitedPositions& awaited) {
+ConditionState standing_of(const Server& server, const ReplyNeeds& needs) {
   ConditionState worst;
-  if (!awaited.any()) return worst;
+  if (!needs.positions.any() && needs.kernel == 0) return worst;
   for (const auto condition : kPositionConditions) {
-    if (const ConditionState standing = condition(server, awaited); standing.is > worst.is)
+    if (const ConditionState standing = condition(server, needs); standing.is > worst.is)
       worst = standing;
   }
   return worst;
@@ -66,8 +70,8 @@ bool has_lapsed(const ClusterState& cluster) {
 
 std::optional<WaitKind> unmet_need(const Server& server, const ReplyNeeds& needs) {
   if (needs.lease && has_lapsed(server.cluster)) return WaitKind::kLease;
-  if (standing_of(server, needs.positions).is != ConditionState::Is::kPending) return std::nullopt;
-  const bool lacks_disk = disk_has(server, needs.positions).is == ConditionState::Is::kPending;
+  if (standing_of(server, needs).is != ConditionState::Is::kPending) return std::nullopt;
+  const bool lacks_disk = disk_has(server, needs).is == ConditionState::Is::kPending;
   return lacks_disk ? WaitKind::kDisk : WaitKind::kReplicas;
 }
 
@@ -125,10 +129,10 @@ bool ReplyGate::waits_for_lease(Session& session) {
 }
 
 bool ReplyGate::waits_for_position(Session& session) {
-  const AwaitedPositions& awaited = session.reply_needs.positions;
-  if (standing_of(server_, awaited).is == ConditionState::Is::kMet) return false;
+  const ReplyNeeds& needs = session.reply_needs;
+  if (standing_of(server_, needs).is == ConditionState::Is::kMet) return false;
   bell_.arm();
-  const ConditionState standing = standing_of(server_, awaited);
+  const ConditionState standing = standing_of(server_, needs);
   if (standing.is == ConditionState::Is::kPending) {
     // A session that has more to run in this turn stops after that.
     if (session.state() == Session::State::kIdle) session.await_disk();
@@ -148,7 +152,7 @@ void ReplyGate::look() {
   bell_.arm();
   for (Session* session : std::exchange(withheld_, {})) {
     if (waits_for_lease(*session) ||
-        standing_of(server_, session->reply_needs.positions).is == ConditionState::Is::kPending) {
+        standing_of(server_, session->reply_needs).is == ConditionState::Is::kPending) {
       withheld_.push_back(session);
       continue;
     }

@@ -5,8 +5,8 @@
 //                 stopped at any instruction, and a replica may have taken over meanwhile. So the
 //                 loop reads the lease when its turn begins, and again before the replies leave.
 //   the backups   The backups have the changes that the replies show (I28).
-//   the disk      With appendfsync always, the disk has these changes too. With the other policies,
-//                 the kernel has the session's own writes, which the gate itself hands over (W10).
+//   the disk      With appendfsync always, the disk has these changes too.
+//   the kernel    The kernel has the session's own writes, which the gate itself hands over (W10).
 //
 // A condition can also fail permanently. It is then unknown whether the client's writes will
 // survive, so its replies are dropped and it is disconnected.
@@ -95,11 +95,11 @@ inline bool may_have_written(const CommandSpec& spec) {
   return spec.route == Route::kQueued ||
          ((spec.flags & (kWrite | kMayReplicate)) && !(spec.flags & (kReadonly | kPubsub)));
 }
-// Returns the AOF position that a reply must wait for if its command may have written (W10).
+// Returns the AOF position that the kernel must have before the command's reply leaves, or 0 (W10).
 // REQUIRES: the command's changes have been appended to the AOF.
-inline AwaitedPositions needs_of_write(const CommandSpec& spec, const Server& server) {
-  if (!may_have_written(spec) || !server.aof.gates_writes()) return {};
-  return {.disk = server.aof.log->appended()};
+inline uint64_t position_of_write(const CommandSpec& spec, const Server& server) {
+  if (!may_have_written(spec) || !server.aof.gates_writes()) return 0;
+  return server.aof.log->appended();
 }
 
 // Returns true for ASK, the only refusal whose reply waits. ASK sends a client to the migration
@@ -108,7 +108,7 @@ inline bool shows_absent_key(Bytes error_tag) { return code_of_error_tag(error_t
 
 // Makes the session's output wait for all changes made so far. Use it for a reply or a push that
 // may show changes of any shard.
-void need_all_changes(Session& session, const Server& server, Awaits which = kAwaitsBoth);
+void need_all_changes(Session& session, const Server& server, Awaits which = kAwaitsAll);
 // Makes an ASK reply wait until the backups have all removals of outbox entries, which no other
 // reply waits for. A successor that still had the key's entry would send it to the store, and
 // overwrite the writes of the migration target.

@@ -1,5 +1,5 @@
-// Bit flags that say whether a reply about a key has to wait for the disk, for the backups, or for
-// both. The key's map decides that (I28).
+// Bit flags that say what a reply about a key has to wait for, if the server's options ask for it.
+// The key's map decides that (I28, W10).
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,10 @@
 namespace cobnut {
 
 using Awaits = uint8_t;
-constexpr Awaits kAwaitsNothing = 0, kAwaitsDisk = 1, kAwaitsBackups = 2, kAwaitsBoth = 3;
+constexpr Awaits kAwaitsNothing = 0;
+constexpr Awaits kAwaitsDisk = 1;  // the sync of appendfsync always
+constexpr Awaits kAwaitsBackups = 2;
+constexpr Awaits kAwaitsKernel = 4;  // Only the reply to a write waits for it.
+constexpr Awaits kAwaitsAll = kAwaitsDisk | kAwaitsBackups | kAwaitsKernel;
 
 }  // namespace cobnut

@@ -23,7 +23,7 @@ MapTable::MapTable(MapPolicies policies, std::vector<std::string> refilled)
     note(sets_.idling, policy.max_idle_s > 0);
     note(sets_.ttl_on_write, policy.ttl_ms > 0 && policy.ttl_on_write);
     note(sets_.unlogged, !policy.is_logged);
-    note(sets_.weaker, policy.awaits != kAwaitsBoth);
+    note(sets_.weaker, policy.awaits != kAwaitsAll);
     note(sets_.tiered, policy.is_tiered);
     const bool has_hand = policy.has_own_hand();
     note(sets_.own_hand, has_hand);

@@ -38,7 +38,7 @@ struct MapPolicy {
   bool only_expiring = false;
   bool is_logged = true;
   bool is_tiered = false;
-  Awaits awaits = kAwaitsBoth;
+  Awaits awaits = kAwaitsAll;
   // Trains the map's compression dictionaries, and is nullptr if the map is not compressed. The
   // next MapTable inherits it while the map stays compressed.
   std::shared_ptr<compression::Trainer> trainer;

@@ -127,6 +127,48 @@ def test_each_way(fixture: Fixture, _: argparse.Namespace) -> None:
     fixture.connect(server).expect("MGET key a same:key", "[queued-4 many-keys same-policy]")
 
 
+def test_kills_of_everysec_map(fixture: Fixture, options: argparse.Namespace) -> None:
+    """on a server with appendfsync always, a map with everysec loses no acknowledged INCR"""
+    chance = random.Random(options.seed)
+    for clients, threads in SETUPS:
+        server = started(fixture, ["--threads", threads, "--appendfsync", "always",
+                                   "--map", "counter:* appendfsync everysec"])
+        for number in range(3):
+            assert not loses_a_write(server, clients, chance), (
+                f"kill {number} has lost a write, with {clients} clients and {threads} threads")
+        server.kill()
+
+
+@sanitized
+def test_each_way_of_everysec_map(fixture: Fixture, _: argparse.Namespace) -> None:
+    """while a sync of `always` hangs, each kind of write to a map with everysec is answered and in the file"""
+    server, disk = faulty(fixture, "--threads", 4, "--map", "fast:* appendfsync everysec")
+    client, waiter = fixture.connect(server), fixture.connect(server)
+    client.ok("CONFIG SET appendfsync always", "SET safe copied")
+    ways: dict[str, list[Sequence[object]]] = {
+        "plain": [("SET", "fast:key", "plain")],
+        "many-keys": [("MSET", "fast:a", "many-keys", "fast:b", 1)],
+        "transaction": [("MULTI",), ("SET", "fast:key", "transaction"), ("EXEC",)],
+        "beside-read": [("MULTI",), ("GET", "safe"), ("SET", "fast:key", "beside-read"), ("EXEC",)],
+        "by-script": [("EVAL", SCRIPT, 1, "fast:key", "by-script")],
+        "fast:copy": [("COPY", "safe", "fast:copy")],
+        "in-pipeline": [("SETNX", "safe", "unchanged"), ("SETNX", "fast:new", "in-pipeline")],
+    }
+    with disk.failing(SYNCS_HANG) as is_hit:
+        client.ok("SET fast:first 1")
+        until("a sync hangs", is_hit)
+        for text, requests in ways.items():
+            client.call_all(requests)
+            assert is_written(server, text), text
+        waiter.send_requests([("BLMOVE", "fast:list", "fast:target", "LEFT", "LEFT", 0)])
+        until("it is blocked", lambda: server.info("clients")["blocked_clients"] == "1")
+        client.send_requests([("CLIENT", "REPLY", "OFF"), ("RPUSH", "fast:list", "element")])
+        assert waiter.read() == b"element" and is_written(server, "fast:target")
+        server.kill()
+    server.start()
+    fixture.connect(server).expect("MGET fast:key fast:copy fast:new", "[by-script copied in-pipeline]")
+
+
 def test_replica(fixture: Fixture, _: argparse.Namespace) -> None:
     """a replica writes a change before it acknowledges it to WAIT"""
     master = started(fixture, ["--repl-diskless-sync-delay", 0])

@@ -27,7 +27,8 @@
 //       except to begin or end a log, after a failure, and in while_quiescent().
 //   W9  Only the log's thread handles an error. Another thread notes it and stops writing.
 //   W10  With appendfsync everysec and no, a write is acknowledged only when the kernel has it. The
-//       exceptions are maps with a weaker appendfsync, and a disk that is full or has failed.
+//       exceptions are maps without persistence, maps with appendfsync no on a server with another
+//       policy, and a disk that is full or has failed.
 #pragma once
 
 #include <atomic>
