@@ -4,9 +4,13 @@
 //            per item, bits, 0, the bits as a string, items
 //   Valkey   layers, expansion (0: none), error rate, tightening, 1 if the seed is random. For each
 //            layer: a string of ValkeyBitsHead and the bits, capacity. Then the last one's items
+#include <algorithm>
+#include <functional>
+
 #include "rdb/codec.h"
 #include "rdb/module_fields.h"
-#include "types/bloom/bloom.h"
+#include "rdb/outline.h"
+#include "types/bloom/large_filter.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -21,7 +25,10 @@ struct [[gnu::packed]] ValkeyBitsHead {
 };
 static_assert(sizeof(ValkeyBitsHead) == 45);
 
-void save_for_redis(ModuleWriter out, const bloom::Filter& filter) {
+// Writes one text, which consists of `head` and a layer's bits.
+using SaveBits = std::function<void(ModuleWriter& out, Bytes head, Bytes bits)>;
+
+void save_for_redis(ModuleWriter out, const bloom::Filter& filter, const SaveBits& save_bits) {
   const bloom::Head head = filter.head();
   out.number(filter.sum(&Layer::items));
   out.number(head.layers);
@@ -34,14 +41,14 @@ void save_for_redis(ModuleWriter out, const bloom::Filter& filter) {
     out.real(layer.bits_per_item);
     out.number(layer.bits);
     out.number(0);
-    out.text(bits);
+    save_bits(out, {}, bits);
     out.number(layer.items);
   });
   out.end();
 }
 
 // Valkey would compare a seed that is not random with its own.
-void save_for_valkey(ModuleWriter out, const bloom::Filter& filter) {
+void save_for_valkey(ModuleWriter out, const bloom::Filter& filter, const SaveBits& save_bits) {
   const bloom::Head head = filter.head();
   const bloom::Seeding seeding = filter.seeding();
   out.number(head.layers);
@@ -52,7 +59,7 @@ void save_for_valkey(ModuleWriter out, const bloom::Filter& filter) {
   uint64_t items = 0;
   filter.each_layer([&](const Layer& layer, Bytes bits) {
     const ValkeyBitsHead before{1, bits.size(), static_cast<uint32_t>(layer.hashes), seeding.seed};
-    out.text(std::string(reinterpret_cast<const char*>(&before), sizeof before).append(bits));
+    save_bits(out, {reinterpret_cast<const char*>(&before), sizeof before}, bits);
     out.number(layer.capacity);
     items = layer.items;
   });
@@ -60,14 +67,27 @@ void save_for_valkey(ModuleWriter out, const bloom::Filter& filter) {
   out.end();
 }
 
+void save_filter(Writer& out, const bloom::Filter& filter, const SaveBits& save_bits) {
+  if (filter.head().kind == bloom::Flavor::kRedis) {
+    save_for_redis({out, kRedisBloomId}, filter, save_bits);
+  } else {
+    save_for_valkey({out, kValkeyBloomId}, filter, save_bits);
+  }
+}
+
+void fill_bits(Writer& out, const Gap& gap) { out.raw({gap.block, gap.bytes}); }
+
 bool save_bloom(Writer& out, const Entry& entry, int64_t) {
-  const bloom::Filter filter(entry.bytes());
-  filter.head().kind == bloom::Flavor::kRedis ? save_for_redis({out, kRedisBloomId}, filter)
-                                              : save_for_valkey({out, kValkeyBloomId}, filter);
+  save_filter(out, bloom::filter_of(entry), [](ModuleWriter& fields, Bytes head, Bytes bits) {
+    if (head.empty()) return fields.text(bits);
+    fields.text(std::string(head).append(bits));
+  });
   return true;
 }
 
-void digest_bloom(Digest& digest, const Entry& entry, int64_t) { digest.mix(entry.bytes()); }
+void digest_bloom(Digest& digest, const Entry& entry, int64_t) {
+  digest.mix(bloom::filter_of(entry).blob());
+}
 
 void append_layer(std::string& blob, const Layer& layer, Bytes bits) {
   const size_t end = blob.size();
@@ -125,13 +145,29 @@ bool load_bloom(Reader& in, ValueType, const Options&, Loaded& loaded) {
   ModuleReader fields(in);
   const auto load_fields = fields.id() == kRedisBloomId ? load_from_redis : load_from_valkey;
   if (!load_fields(fields, loaded.bytes) || !fields.end()) return false;
-  loaded.value = {.type = Type::kBloom, .encoding = Encoding::kModule, .bytes = loaded.bytes};
+  if (loaded.bytes.size() > bloom::kBlobBytesMax) {
+    loaded.value = value_of(new bloom::LargeFilter(loaded.keyspace.heap(), loaded.bytes));
+  } else {
+    loaded.value = {.type = Type::kBloom, .encoding = Encoding::kModule, .bytes = loaded.bytes};
+  }
   return true;
 }
 
 constexpr uint64_t kBloomIds[] = {kRedisBloomId, kValkeyBloomId};
 
 }  // namespace
+
+void outline_filter(Writer& out, const Collection& value, const AtGap& at_gap) {
+  const bloom::Filter filter(static_cast<const bloom::LargeFilter&>(value).blob());
+  save_filter(out, filter, [&](ModuleWriter& fields, Bytes head, Bytes bits) {
+    fields.begin_text().length(head.size() + bits.size());
+    out.raw(head);
+    for (size_t at = 0; at < bits.size(); at += kFilterGapBytes) {
+      const size_t bytes = std::min(bits.size() - at, kFilterGapBytes);
+      at_gap({.write = fill_bits, .block = &bits[at], .bytes = bytes});
+    }
+  });
+}
 
 const Codec kBloomCodec = {
     .type = Type::kBloom,

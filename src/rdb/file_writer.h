@@ -38,6 +38,7 @@ class FileWriter {
   void add_aux_field(Bytes name, Bytes value);
   void add_library(Bytes code);  // a function library; call it before all keys
   Status add(int db, const KeyRecords& records);
+  const FileForm& form() const { return form_; }
   uint64_t keys() const { return keys_; }
   int file() const { return file_; }
   uint64_t written() const { return written_; }  // bytes

@@ -1,35 +1,107 @@
 #include "rdb/frozen_value.h"
 
+#include <algorithm>
 #include <bit>
-#include <cstring>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "rdb/frozen_bits.h"
+#include "rdb/frozen_leaves.h"
 
 namespace cobnut::rdb {
+namespace {
 
+using Outliner = void (*)(Writer& out, const Collection& value, const AtGap& at_gap);
+
+// nullptr: a collection of this type is no BlockCollection.
+Outliner outliner_of(Type type) {
+  switch (type) {
+    case Type::kList:
+      return outline_list;
+    case Type::kStream:
+      return outline_stream;
+    case Type::kJson:
+      return outline_document;
+    case Type::kBloom:
+      return outline_filter;
+    case Type::kSuggestions:
+      return outline_suggestions;
+    default:
+      return nullptr;
+  }
+}
+
+void fill_nothing(Writer&, const Gap&) {}
+
+}  // namespace
+
+// Says when a slice ends.
+class FrozenValue::SliceLimit {
+ public:
+  SliceLimit(size_t least, size_t usual, int64_t deadline_us)
+      : least_(least), usual_(usual), deadline_us_(deadline_us) {}
+
+  void add(size_t bytes) { bytes_ += bytes; }
+  bool is_reached() const {
+    return bytes_ >= least_ && (bytes_ >= usual_ || monotonic_clock_us() >= deadline_us_);
+  }
+
+ private:
+  const size_t least_, usual_;  // bytes
+  const int64_t deadline_us_;
+  size_t bytes_ = 0;
+};
+
+// A document in slices cannot be compressed, since it is one text. So only a large one suits.
 bool FrozenValue::suits(const Entry& entry) {
-  return (entry.type() == Type::kList || entry.type() == Type::kStream) &&
-         entry.collection() != nullptr;
+  constexpr size_t kWholeDocumentBytesMax = 4 << 20;
+  if (entry.collection() == nullptr || outliner_of(entry.type()) == nullptr) return false;
+  return entry.type() != Type::kJson || entry.collection()->bytes() > kWholeDocumentBytesMax;
 }
 
 FrozenValue::FrozenValue(const Entry& entry, Writer head, std::function<void(int64_t)> charge)
     : value_(static_cast<BlockCollection*>(entry.collection())),
+      type_(entry.type()),
       outline_(std::move(head)),
       charge_(std::move(charge)) {
   ASSERT(suits(entry));
-  const auto outline = entry.type() == Type::kList ? outline_list : outline_stream;
-  outline(outline_, *value_, [this](const Gap& gap) {
+  const AtGap add_piece = [this](const Gap& gap) {
     pieces_.push_back({outline_.written().size(), gap, nullptr});
-  });
+  };
+  outliner_of(type_)(outline_, *value_, add_piece);
+  add_piece({fill_nothing, nullptr});
   ASSERT(outline_.left().empty() && pieces_.size() < UINT32_MAX);
-  slots_.resize(std::bit_ceil(2 * pieces_.size()));
-  uint32_t number = 0;
-  for (const Piece& piece : pieces_) slot_of_block(piece.gap.block) = ++number;
+  unwritten_ = pieces_.size();
+  is_written_.resize(unwritten_);
+  if (type_ == Type::kJson) {
+    measured_ = 1;
+    pieces_[0].gap.bytes = outline_.written().size() - pieces_[0].outline_end - 1;
+  }
+  if (type_ == Type::kSuggestions) leaves_ = std::make_unique<FrozenLeaves>();
+  index_blocks();
   value_->add_observer(*this);
   add_charge(static_cast<int64_t>(outline_.written().size() + pieces_.size() * sizeof(Piece) +
                                   slots_.size() * sizeof(uint32_t)));
+}
+
+FrozenValue::~FrozenValue() { ASSERT(value_ == nullptr && charged_bytes_ == 0); }
+
+void FrozenValue::index_blocks() {
+  if (type_ == Type::kBloom) {
+    bits_ = std::make_unique<FrozenBits>(*static_cast<bloom::LargeFilter*>(value_));
+  } else {
+    slots_.resize(std::bit_ceil(2 * pieces_.size()));
+  }
+  for (uint32_t number = 0; number < pieces(); number++) {
+    const Gap& gap = pieces_[number].gap;
+    if (gap.block == nullptr) continue;
+    if (bits_ != nullptr) {
+      bits_->add_block({gap.block, gap.bytes});
+    } else {
+      slot_of_block(gap.block) = number + 1;
+    }
+  }
 }
 
 // Returns a free slot if no piece has this block.
@@ -43,57 +115,166 @@ uint32_t& FrozenValue::slot_of_block(const char* block) {
 
 // ---- slices
 
+// Y7
+FrozenValue::SliceLimit FrozenValue::begin_slice(size_t bytes, int64_t deadline_us) {
+  constexpr size_t kBytesPerChangedByte = 4, kUsualSlicesMax = 16;
+  const size_t owed = kBytesPerChangedByte * std::exchange(changed_bytes_, 0);
+  return {std::min(owed, kUsualSlicesMax * bytes), bytes, deadline_us};
+}
+
+// Suggestions may stand in any order after the first piece, which has the head.
 bool FrozenValue::write_slice(Writer& out, size_t bytes, int64_t deadline_us) {
-  const size_t before = out.written().size();
+  SliceLimit limit = begin_slice(bytes, deadline_us);
   out.needs_version(outline_.version());
-  while (pieces_written_ < pieces_.size()) {
-    Piece& piece = pieces_[pieces_written_++];
-    write_outline(out, piece.outline_end);
-    fill(out, piece);
-    if (out.written().size() - before >= bytes || monotonic_clock_us() >= deadline_us) return true;
-  }
-  write_outline(out, outline_.written().size());
-  return false;
+  do {
+    if (is_measuring()) {
+      limit.add(measure_next());
+      continue;
+    }
+    const size_t before = out.written().size();
+    write_piece(out, next_piece(type_ == Type::kSuggestions && is_written_[0]));
+    limit.add(out.written().size() - before);
+  } while (unwritten_ > 0 && !limit.is_reached());
+  return unwritten_ > 0;
 }
 
-void FrozenValue::write_outline(Writer& out, size_t end) {
-  out.raw(Bytes(outline_.written()).substr(outline_written_, end - outline_written_));
-  outline_written_ = end;
+bool FrozenValue::write_pieces(size_t bytes, int64_t deadline_us, const TakePieces& take) {
+  changed_bytes_ = std::max(changed_bytes_, copied_bytes());
+  SliceLimit limit = begin_slice(bytes, deadline_us);
+  Writer run(LongTexts::kPlain);
+  uint32_t first = 0, count = 0;
+  const auto end_run = [&] {
+    if (count > 0) take(first, std::exchange(count, 0), run.written());
+    run.clear();
+  };
+  do {
+    const uint32_t number = next_piece(true);
+    if (is_measuring() && pieces_[number].copy == nullptr) {
+      limit.add(measure_next());
+      continue;
+    }
+    if (number != first + count || run.written().size() >= bytes) end_run();
+    if (count++ == 0) first = number;
+    const size_t before = run.written().size();
+    write_piece(run, number);
+    limit.add(run.written().size() - before);
+  } while (unwritten_ > 0 && !limit.is_reached());
+  end_run();
+  return unwritten_ > 0;
 }
 
-void FrozenValue::fill(Writer& out, Piece& piece) {
-  const std::unique_ptr<char[]> copy = std::move(piece.copy);
-  ASSERT(copy != nullptr || value_ != nullptr);  // Y5
-  Gap gap = piece.gap;
-  if (copy != nullptr) {
-    gap.block = copy.get();
-    add_charge(-static_cast<int64_t>(gap.form->block_bytes(gap.block)));
+// Y8. Returns the bytes that it has serialized. keep_copy() measures a block that changes first.
+size_t FrozenValue::measure_next() {
+  const auto number = static_cast<uint32_t>(measured_++);
+  if (!needs_block(number)) return 0;
+  Writer scratch(LongTexts::kPlain);
+  fill_from_value(scratch, number);
+  pieces_[0].gap.bytes += scratch.written().size();
+  return scratch.written().size();
+}
+
+// REQUIRES: some piece is not written yet.
+uint32_t FrozenValue::next_piece(bool copies_first) {
+  while (!copied_pieces_.empty() && is_written_[copied_pieces_.back()]) copied_pieces_.pop_back();
+  if (copies_first && !copied_pieces_.empty()) return copied_pieces_.back();
+  while (is_written_[cursor_]) cursor_++;
+  return cursor_;
+}
+
+void FrozenValue::write_piece(Writer& out, uint32_t number) {
+  ASSERT(!is_written_[number]);  // Y3
+  Piece& piece = pieces_[number];
+  const size_t outline_begin = number == 0 ? 0 : pieces_[number - 1].outline_end;
+  out.raw(Bytes(outline_.written()).substr(outline_begin, piece.outline_end - outline_begin));
+  if (const std::unique_ptr<std::string> copy = std::move(piece.copy)) {
+    out.raw(*copy);
+    count_copied(-static_cast<int64_t>(copy->size()));
+  } else {
+    fill_from_value(out, number);
   }
-  gap.fill(out);
+  is_written_[number] = true;
+  unwritten_--;
+}
+
+void FrozenValue::fill_from_value(Writer& out, uint32_t number) {
+  const Gap& gap = pieces_[number].gap;
+  ASSERT(gap.block == nullptr || value_ != nullptr);  // Y5
+  if (bits_ != nullptr && gap.block != nullptr) {
+    const size_t kept = bits_->kept_bytes();
+    bits_->write(out, number);
+    count_copied(-static_cast<int64_t>(kept - bits_->kept_bytes()));
+  } else if (leaves_ != nullptr && leaves_->has(number)) {
+    const size_t kept = leaves_->kept_bytes();
+    leaves_->write(out, number);
+    count_copied(-static_cast<int64_t>(kept - leaves_->kept_bytes()));
+  } else {
+    gap.fill(out);
+  }
 }
 
 // ---- what the value tells
 
 void FrozenValue::before_change(const char* block) {
-  const uint32_t number = slot_of_block(block);
-  if (number > pieces_written_) keep_copy(pieces_[number - 1]);
+  const uint32_t slot = slot_of_block(block);
+  if (leaves_ == nullptr) {
+    if (slot != 0) keep_copy(slot - 1);
+    return;
+  }
+  if (slot != 0) keep_leaf(slot - 1);
+  const size_t kept = leaves_->kept_bytes();
+  leaves_->before_change(block);
+  if (leaves_->kept_bytes() > kept)
+    count_copied(static_cast<int64_t>(leaves_->kept_bytes() - kept));
+}
+
+void FrozenValue::before_write(Bytes bytes) {
+  while (!bytes.empty()) {
+    const FrozenBits::Overlap overlap = bits_->first_overlap(bytes);
+    if (overlap.bytes.empty()) return;
+    bytes = {overlap.bytes.end(), bytes.end()};
+    const auto number = static_cast<uint32_t>(overlap.block);
+    if (!needs_block(number)) continue;
+    const size_t kept = bits_->kept_bytes();
+    if (!bits_->keep(overlap)) {
+      keep_copy(number);
+    } else if (bits_->kept_bytes() > kept) {
+      count_copied(static_cast<int64_t>(bits_->kept_bytes() - kept));
+    }
+  }
 }
 
 void FrozenValue::on_discard() { add_charge(static_cast<int64_t>(value_->bytes())); }
 
 void FrozenValue::before_move() {
-  for (size_t i = pieces_written_; i < pieces_.size(); i++) keep_copy(pieces_[i]);
+  for (uint32_t number = cursor_; number < pieces(); number++) keep_copy(number);
   leave_value();
 }
 
 // ---- memory
 
-void FrozenValue::keep_copy(Piece& piece) {
-  if (piece.copy != nullptr) return;  // Y3
-  const size_t bytes = piece.gap.form->block_bytes(piece.gap.block);
-  piece.copy = std::make_unique_for_overwrite<char[]>(bytes);
-  memcpy(piece.copy.get(), piece.gap.block, bytes);
-  add_charge(static_cast<int64_t>(bytes));
+bool FrozenValue::needs_block(uint32_t number) const {
+  const Piece& piece = pieces_[number];
+  return !is_written_[number] && piece.copy == nullptr && piece.gap.block != nullptr;
+}
+
+void FrozenValue::keep_leaf(uint32_t number) {
+  if (!needs_block(number) || leaves_->has(number)) return;  // Y3
+  const size_t kept = leaves_->kept_bytes();
+  if (!leaves_->keep(number, *reinterpret_cast<const suggestion::Leaf*>(pieces_[number].gap.block)))
+    return keep_copy(number);
+  copied_pieces_.push_back(number);
+  count_copied(static_cast<int64_t>(leaves_->kept_bytes() - kept));
+}
+
+void FrozenValue::keep_copy(uint32_t number) {
+  if (!needs_block(number)) return;  // Y3
+  Writer serialized(LongTexts::kPlain);
+  fill_from_value(serialized, number);
+  const size_t bytes = serialized.written().size();
+  pieces_[number].copy = std::make_unique<std::string>(serialized.written());  // without spare room
+  copied_pieces_.push_back(number);
+  if (number >= measured_) pieces_[0].gap.bytes += bytes;  // Y8
+  count_copied(static_cast<int64_t>(bytes));
 }
 
 void FrozenValue::leave_value() {
@@ -103,6 +284,12 @@ void FrozenValue::leave_value() {
 void FrozenValue::release() {
   leave_value();
   add_charge(-charged_bytes_);
+}
+
+void FrozenValue::count_copied(int64_t bytes) {
+  if (bytes > 0) changed_bytes_ += static_cast<size_t>(bytes);
+  copied_bytes_.store(copied_bytes() + static_cast<size_t>(bytes), std::memory_order_relaxed);
+  add_charge(bytes);
 }
 
 void FrozenValue::add_charge(int64_t bytes) {

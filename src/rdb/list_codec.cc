@@ -16,9 +16,7 @@ void save_node(Writer& out, listpack::View pack) {
 }
 
 const ListNode& node_at(const char* block) { return *reinterpret_cast<const ListNode*>(block); }
-size_t node_bytes(const char* block) { return node_at(block).block_bytes; }
 void fill_node(Writer& out, const Gap& gap) { save_node(out, node_at(gap.block).view()); }
-constexpr Gap::Form kNodeGap{node_bytes, fill_node};
 
 bool save_list(Writer& out, const Entry& entry, int64_t) {
   if (const Collection* const list = entry.collection()) {
@@ -60,7 +58,7 @@ void outline_list(Writer& out, const Collection& value, const AtGap& at_gap) {
     nodes.push_back(reinterpret_cast<const char*>(node));
   out.type(ValueType::kListQuicklist2);
   out.length(nodes.size());
-  for (const char* node : nodes) at_gap({&kNodeGap, node});
+  for (const char* node : nodes) at_gap({fill_node, node});
 }
 
 const Codec kListCodec = {

@@ -25,9 +25,12 @@ class ModuleWriter {
     out.type(ValueType::kModule);
     out.length(id);
   }
+  explicit ModuleWriter(Writer& out) : out_(out) {}  // for further fields of a value
   void number(uint64_t value) { begin(ModuleField::kUnsigned).length(value); }
   void real(double value) { begin(ModuleField::kDouble).double_binary(value); }
   void text(Bytes value) { begin(ModuleField::kString).text(value); }
+  // The caller writes the length and the bytes of the text.
+  Writer& begin_text() { return begin(ModuleField::kString); }
   void end() { begin(ModuleField::kEnd); }
 
  private:

@@ -50,9 +50,14 @@ bool SlicedRecord::suits(const Entry& entry, Keyspace& home) {
 std::unique_ptr<SlicedRecord> SlicedRecord::of(Bytes key, const Entry& entry, const Keyspace& home,
                                                int64_t now_ms, const FileForm& form,
                                                Charge charge) {
-  if (FrozenValue::suits(entry))
-    return std::make_unique<SlicedBlocks>(key, entry, home, form, std::move(charge));
-  return std::make_unique<SlicedMembers>(key, entry, home, now_ms, form, std::move(charge));
+  std::unique_ptr<SlicedRecord> record;
+  if (FrozenValue::suits(entry)) {
+    record = std::make_unique<SlicedBlocks>(key, entry, home, form, std::move(charge));
+  } else {
+    record = std::make_unique<SlicedMembers>(key, entry, home, now_ms, form, std::move(charge));
+  }
+  record->value_bytes_ = entry.collection()->bytes();
+  return record;
 }
 
 }  // namespace cobnut::rdb

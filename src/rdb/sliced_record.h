@@ -1,11 +1,12 @@
 // The record of a key with a large collection, made in slices while clients go on writing. Together
 // the slices are an ordinary record of the key as it was when this object was made.
 //
-// A hash, a set or a sorted set is followed member by member (sliced_members.h), and a list or a
-// stream block by block (frozen_value.h). Owner: the thread that holds the shard in which the key
-// was.
+// A hash, a set or a sorted set is followed member by member (sliced_members.h), and any other
+// collection block by block (frozen_value.h). Owner: the thread that holds the shard in which the
+// key was.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -33,6 +34,11 @@ class SlicedRecord {
   // REQUIRES: `slice` is empty.
   virtual void take_slice(int64_t budget_us, KeyRecords* slice) = 0;
   virtual void abandon() = 0;
+
+  size_t value_bytes() const { return value_bytes_; }  // the memory that the value had at first
+
+ private:
+  size_t value_bytes_ = 0;
 };
 
 }  // namespace cobnut::rdb

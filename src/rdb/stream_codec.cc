@@ -39,8 +39,6 @@ void save_raw_id(Writer& out, StreamId id) {
   out.fixed(__builtin_bswap64(id.seq));
 }
 
-size_t entries_bytes(const char* block) { return load_as<BlockHeader>(block).bytes; }
-
 void fill_entries(Writer& out, const Gap& gap) {
   out.length(kRawIdBytes);
   save_raw_id(out, gap.first);
@@ -60,10 +58,6 @@ void fill_pending_ids(Writer& out, const Gap& gap) {
   for (size_t row = 0; row < PendingTable::leaf_rows(gap.block); row++)
     save_raw_id(out, PendingTable::id_at(gap.block, row));
 }
-
-constexpr Gap::Form kEntriesGap{entries_bytes, fill_entries};
-constexpr Gap::Form kPendingGap{PendingTable::leaf_bytes, fill_pending};
-constexpr Gap::Form kPendingIdsGap{PendingTable::leaf_bytes, fill_pending_ids};
 
 // About what save_stream() writes, and rather more.
 size_t saved_bytes(const StreamValue& stream) {
@@ -93,7 +87,7 @@ void save_consumer(Writer& out, const ConsumerGroup& group, const Consumer& cons
   out.fixed(consumer.seen_ms);
   if (is_extended) out.fixed(consumer.active_ms);
   out.length(consumer.pending().size() + (takes_released ? group.released().size() : 0));
-  consumer.pending().for_each_leaf([&](const char* leaf) { at_gap({&kPendingIdsGap, leaf}); });
+  consumer.pending().for_each_leaf([&](const char* leaf) { at_gap({fill_pending_ids, leaf}); });
   if (takes_released) save_released(out, group);
 }
 
@@ -102,7 +96,7 @@ void save_group(Writer& out, const ConsumerGroup& group, bool is_extended, const
   save_id(out, group.last_id);
   out.length(static_cast<uint64_t>(group.entries_read));
   out.length(group.pending().size());
-  group.pending().for_each_leaf([&](const char* leaf) { at_gap({&kPendingGap, leaf}); });
+  group.pending().for_each_leaf([&](const char* leaf) { at_gap({fill_pending, leaf}); });
   const bool adds_nameless = !is_extended && lacks_nameless(group);
   out.length(group.consumers().size() + (adds_nameless ? 1 : 0));
   if (adds_nameless) save_consumer(out, group, Consumer(), false, at_gap);
@@ -376,7 +370,7 @@ void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
   if (is_extended) out.needs_version(kVersionExtendedStreams);
   out.length(stream.blocks());
   for (auto block = stream.block_index().first(); block; block.next())
-    at_gap({&kEntriesGap, block->data, block->first});
+    at_gap({fill_entries, block->data, block->first});
   out.length(stream.length());
   save_id(out, stream.last_id());
   save_id(out, stream.first_id());

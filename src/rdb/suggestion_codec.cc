@@ -5,22 +5,21 @@
 
 #include "base/numbers.h"
 #include "rdb/codec.h"
+#include "rdb/frozen_leaves.h"
 #include "rdb/module_fields.h"
+#include "rdb/outline.h"
 #include "types/suggestion/dictionary.h"
 
 namespace cobnut::rdb {
 namespace {
 
+void fill_suggestions(Writer& out, const Gap& gap) {
+  const auto& leaf = *reinterpret_cast<const suggestion::Leaf*>(gap.block);
+  for (const suggestion::Suggestion* each : leaf.used()) save_suggestion(out, *each);
+}
+
 bool save_suggestions(Writer& out, const Entry& entry, int64_t) {
-  const suggestion::Dictionary& dictionary = suggestion::Dictionary::of(entry);
-  ModuleWriter fields(out, kSuggestionsId);
-  fields.number(dictionary.elements());
-  dictionary.for_each([&](const suggestion::Suggestion& each) {
-    fields.text(each.text());
-    fields.real(each.score);
-    fields.text(each.payload());
-  });
-  fields.end();
+  outline_suggestions(out, *entry.collection(), [&out](const Gap& gap) { gap.fill(out); });
   return true;
 }
 
@@ -54,6 +53,16 @@ bool load_suggestions(Reader& in, ValueType, const Options&, Loaded& loaded) {
 constexpr uint64_t kSuggestionsIds[] = {kSuggestionsId};
 
 }  // namespace
+
+void outline_suggestions(Writer& out, const Collection& value, const AtGap& at_gap) {
+  const auto& dictionary = static_cast<const suggestion::Dictionary&>(value);
+  ModuleWriter fields(out, kSuggestionsId);
+  fields.number(dictionary.elements());
+  dictionary.for_each_leaf([&](const suggestion::Leaf& leaf) {
+    at_gap({fill_suggestions, reinterpret_cast<const char*>(&leaf)});
+  });
+  fields.end();
+}
 
 const Codec kSuggestionsCodec = {
     .type = Type::kSuggestions,

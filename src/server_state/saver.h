@@ -2,6 +2,7 @@
 // implements it.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -45,6 +46,10 @@ class Saver {
 struct alignas(64) SaveBuffers {
   std::atomic<uint64_t> values{0};  // old ones, which are put aside until they are written
   std::atomic<uint64_t> names{0};   // the keys that changed before the walk came to them
+  // A lower limit for `values`, while the slices of a huge key are written.
+  std::atomic<uint64_t> values_max{UINT64_MAX};
+
+  uint64_t values_limit(uint64_t usual) const { return std::min(usual, values_max.load()); }
 };
 
 // What INFO and LASTSAVE tell of it. Any thread.

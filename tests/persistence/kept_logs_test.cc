@@ -221,6 +221,18 @@ constexpr Expectation kSuggestionExpectations[] = {
     {"select 0", "OK"},
     {"ft.syndump nuts", "[filbert, [g, ], hazel, [g, ], ]"}};
 
+// From format 8 on, another one has a list that a compaction has written in pieces.
+constexpr const char* kPiecedList[] = {
+    "debug log-file-size 100000", "select 9",
+    "eval \"for i = 1, 300 do redis.call('rpush', 'queue', i .. ('x'):rep(1000)) end\" 0",
+    "select 0"};
+constexpr const char* kPiecedChanges[] = {"select 9", "lpop queue", "rpush queue last"};
+constexpr Expectation kPiecedExpectations[] = {
+    {"select 9", "OK"},
+    {"llen queue", "300"},
+    {"lindex queue -1", "last"},
+    {"eval \"return redis.call('lindex', 'queue', 298):sub(1, 4)\" 0", "300x"}};
+
 void check_expectations(Connection& client, std::span<const Expectation> expectations) {
   for (const Expectation& expectation : expectations) {
     CAPTURE(std::string(expectation.request));
@@ -242,6 +254,7 @@ void check_log(const std::string& files, int format = aof::kFirstFormat) {
     check_expectations(client, kExtendedExpectations);
   if (format >= kFeatures.oldest(kFeatures.of_type(Type::kSuggestions))->log_format)
     check_expectations(client, kSuggestionExpectations);
+  if (format >= aof::kPieceFormat) check_expectations(client, kPiecedExpectations);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {
@@ -258,9 +271,11 @@ TEST_CASE("kept logs: each format version is read, with all types of values and 
 TEST_CASE("kept logs: the server of today writes one with the same content") {
   const Directory directory;
   {
-    ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
+    ServerProcess server(
+        {"--dir", directory.path, "--appendonly", "yes", "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
+    run_all(client, kPiecedList);
     run_all(client, kModuleValues);
     run_all(client, kExtendedStream);
     run_all(client, kSuggestions);
@@ -273,6 +288,7 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
     run_all(client, kModuleChanges);
     run_all(client, kExtendedChanges);
     run_all(client, kSuggestionChanges);
+    run_all(client, kPiecedChanges);
     REQUIRE(client.run({"BACKUP", "all"}).text() == "OK");
   }
   const std::string files = directory.path + "/backups/all";

@@ -40,7 +40,7 @@ from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
                    peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
-from .rows import archive, latency, mirror
+from .rows import archive, huge_keys, latency, mirror
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -96,7 +96,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + failover.ROW_NAMES + [failover_instructions.NAME] +
             tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            mirror.ROW_NAMES + suggestions.ROW_NAMES +
+            mirror.ROW_NAMES + suggestions.ROW_NAMES + huge_keys.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
             crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) + list(hash_rows.ROWS) + list(archive.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
@@ -281,6 +281,7 @@ class Bench:
         snapshot.run(self.wanted, self.options.steady_writes, self.ours, self.peer,
                      self.options.restart_keys or self.keys)
         peaks.run(self.wanted, self.ours, self.peer)
+        huge_keys.run(self.wanted, self.ours, self.peer, self.options.quick)
         replicas.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds, self.keys,
                      self.options.restart_keys or 5 * self.keys, self.amount)
         cluster.run(self.wanted, self.ours, self.peer, self.options.rounds, self.keys, self.amount)

@@ -181,6 +181,8 @@ void append_logged_records(std::string& to, Bytes records) {
   if (record->kind == Record::Kind::kCommand) return read_record_argv(rest, argv, record);
   if (record->kind == Record::Kind::kCompaction) return read_compaction(rest, record);
   if (record->kind == Record::Kind::kValue) return read_value(rest, record);
+  if (record->kind == Record::Kind::kPiece)
+    return read_value(rest, record) && piece_in(*record).has_value();
   if (record->kind != Record::Kind::kPart) return read_other(rest.bytes, record);
   return read_value(rest, record) && part_in(*record).has_value();
 }

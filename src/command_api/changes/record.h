@@ -16,8 +16,8 @@
 //
 // Numbers are little endian. A text is its length and its bytes; lengths and counts are LEB128.
 // Format 1 of the AOF knows kCommand, kValue and kCompaction with the flags kMade, kGone and
-// kJoined, and format 2 the rest except kRename, which needs format 3. Record::has_map_ttl needs
-// format 4.
+// kJoined, and format 2 the rest except kRename and kPiece, which need the formats 3 and 8.
+// Record::has_map_ttl needs format 4.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ struct Record {
   enum class Kind : uint8_t {
     kCommand = 1,
     kValue = 2,
-    // Replicas get none of the kinds 3 to 8.
+    // Replicas get none of the kinds 3 to 8, nor kPiece.
     kCheckpoint = 3,  // the replication id and offset
     kCompaction = 4,  // the file `from` and all after it hold everything, with what `marks` names
     kPart = 5,        // some members of a value
@@ -41,6 +41,7 @@ struct Record {
     kStore = 7,       // what a store behind the server has
     kClear = 8,       // all keys with a prefix are gone
     kRename = 9,      // a value has moved to another key, or to another database
+    kPiece = 10,      // some bytes of a serialized value
   };
   enum Flag : uint8_t {
     kMade = 1,    // the key was absent before, or all of it was replaced
@@ -56,13 +57,13 @@ struct Record {
   bool is_log_only = false;     // replicas get a kRename instead. REQUIRES: has_key()
   bool has_map_ttl = false;     // the expiry that it gives is a map's. REQUIRES: has_key()
   std::span<const Bytes> argv;  // kCommand: a request
-  Bytes key;                    // this field and the next ones serve kValue and kPart
+  Bytes key;                    // this field and the next ones serve kValue, kPart, kPiece
   int64_t expiry_ms = -1;
   static constexpr uint32_t kNoLastUse = UINT32_MAX;
   uint32_t last_use_s = 0;
   uint8_t frequency = 0;  // as OBJECT FREQ answers. Only with kNoLastUse
   // It may end with zero padding. For the kinds in record_content.h it is their encoded content.
-  // For kPart that excludes the fields above.
+  // For kPart and kPiece that excludes the fields above.
   Bytes value;
 
   uint32_t from = 0;   // kCompaction
@@ -70,10 +71,12 @@ struct Record {
 
   bool has_key() const {  // else it concerns two keys, whole databases, or the log
     if (kind == Kind::kCommand) return key_index != 0;
-    return kind == Kind::kValue || kind == Kind::kPart;
+    return kind == Kind::kValue || is_fragment();
   }
+  // Whether it is one of several records that a compaction has made of one value.
+  bool is_fragment() const { return kind == Kind::kPart || kind == Kind::kPiece; }
   // Whole records are those that marks can name (keyspace/values/log_location.h).
-  bool is_whole() const { return kind == Kind::kPart || (has_key() && (flags & kMade) != 0); }
+  bool is_whole() const { return is_fragment() || (has_key() && (flags & kMade) != 0); }
   Bytes key_name() const {
     if (kind != Kind::kCommand) return key;
     return key_index == 0 ? Bytes() : argv[key_index];

@@ -51,7 +51,7 @@ std::optional<ReplicationCheckpoint> checkpoint_in(const Record& record) {
   return checkpoint;
 }
 
-// ---- parts and marks
+// ---- parts, pieces and marks
 
 void append_part(std::string& to, const Record& record, const PartContent& part) {
   std::string content;
@@ -73,6 +73,36 @@ std::optional<PartContent> part_in(const Record& record) {
   part.members = rest.bytes;
   if (rest.failed || part.first > part.last) return std::nullopt;
   return part;
+}
+
+void append_piece(std::string& to, const Record& record, const PieceContent& piece) {
+  Record head = record;
+  head.kind = Record::Kind::kPiece;
+  head.value = {};
+  const size_t begin = begin_record(to, head);
+  append_fixed(to, piece.copy);
+  append_fixed(to, piece.step);
+  append_fixed(to, piece.first);
+  append_fixed(to, piece.count);
+  record_bytes::append_length(to, piece.bytes.size());
+  to.append(piece.bytes);
+  end_record(to, begin);
+}
+
+std::optional<PieceContent> piece_in(const Record& record) {
+  using Step = PieceContent::Step;
+  if (record.kind != Record::Kind::kPiece) return std::nullopt;
+  Reader rest{record.value};
+  PieceContent piece;
+  piece.copy = rest.fixed<uint64_t>();
+  piece.step = rest.fixed<Step>();
+  piece.first = rest.fixed<uint32_t>();
+  piece.count = rest.fixed<uint32_t>();
+  piece.bytes = rest.text();
+  if (rest.failed || piece.step < Step::kOpen || piece.step > Step::kClose ||
+      (piece.count == 0) != (piece.step == Step::kOpen))
+    return std::nullopt;
+  return piece;
 }
 
 void append_marks(std::string& to, uint16_t db, const MarksContent& marks) {

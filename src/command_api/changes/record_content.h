@@ -4,8 +4,8 @@
 // A checkpoint stores the replication id and offset that the data have reached, and the database
 // that the stream has selected. Replication goes on from it after a restart.
 //
-// Marks and parts belong to the compactor of the AOF. A compaction may leave whole records (kMade,
-// and parts) where they are, in older files. Its marks say which of them still count.
+// Marks, parts and pieces belong to the compactor of the AOF. A compaction may leave whole records
+// (kMade, parts and pieces) where they are, in older files. Its marks say which still count.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +35,21 @@ struct PartContent {
   uint64_t first = 0;
   uint64_t last = 0;
   Bytes members;  // as the value of kValue
+};
+
+// A step in the copy of a value that is too large for a frame (persist/aof/replay/piece_merger.h).
+// The key, its expiry and its last use are in the record, as they were at kOpen.
+struct PieceContent {
+  enum class Step : uint8_t {
+    kOpen = 1,   // the copy has the value as it is at this place in the log
+    kBytes = 2,  // the pieces from `first` to before `first + count`. They come in any order
+    kClose = 3,  // the copy is complete, with `count` pieces. Together they are the value of kValue
+  };
+  uint64_t copy = 0;  // a random number, which all records of one copy share
+  Step step = Step::kOpen;
+  uint32_t first = 0;
+  uint32_t count = 0;
+  Bytes bytes;  // as a text
 };
 
 // Says which whole records of one shard are still live in one older file. The record's database is
@@ -86,6 +101,7 @@ std::string content_of(const RenameContent& rename);  // as Record::value
 // These return nullopt if the record is of another kind, or malformed.
 std::optional<ReplicationCheckpoint> checkpoint_in(const Record& record);
 std::optional<PartContent> part_in(const Record& record);
+std::optional<PieceContent> piece_in(const Record& record);
 std::optional<MarksContent> marks_in(const Record& record);
 std::optional<StoreContent> store_in(const Record& record);
 std::optional<ClearContent> clear_in(const Record& record);
@@ -93,6 +109,7 @@ std::optional<RenameContent> rename_in(const Record& record);
 
 // These append a whole record.
 void append_part(std::string& to, const Record& record, const PartContent& part);
+void append_piece(std::string& to, const Record& record, const PieceContent& piece);
 void append_marks(std::string& to, uint16_t db, const MarksContent& marks);
 void append_clear(std::string& to, uint16_t db, const ClearContent& clear);
 

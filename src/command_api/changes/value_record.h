@@ -22,7 +22,7 @@ void append_value_record(std::string& to, const Record& record, const Entry& ent
 // not describe the key completely: SET leaves a key spared from eviction, but does not say so.
 inline LogLocation location_by(const Record& record, const Entry& entry, LogLocation counted) {
   const bool lacks_flag = entry.is_sticky() && (record.flags & Record::kStays) == 0;
-  return lacks_flag || record.kind == Record::Kind::kPart ? LogLocation() : counted;
+  return lacks_flag || record.is_fragment() ? LogLocation() : counted;
 }
 
 }  // namespace cobnut

@@ -12,6 +12,7 @@
 #include "commands/module_types.h"
 #include "server_state/server.h"
 #include "types/bloom/chunks.h"
+#include "types/bloom/large_filter.h"
 
 namespace cobnut {
 namespace {
@@ -42,14 +43,16 @@ class FilterEdit {
 
   bool has_its_type() const { return type_or_absent(cx_, found_, Type::kBloom); }
   bool exists() const { return static_cast<bool>(found_); }
-  bloom::Filter filter() const { return bloom::Filter(found_->stored()); }
+  bloom::Filter filter() const { return bloom::filter_of(*found_.entry); }
   void committed() { cx_.keys.at(key_).committed(cx_.keys.db(), key_, Event::kNone); }
 
   bool create(Bytes head, std::span<const bloom::Layer> layers) {
     size_t bytes = head.size();
     for (const bloom::Layer& layer : layers) bytes += sizeof layer + layer.bytes();
     if (!may_store_module_value(cx_, key_, bytes)) return false;
-    char* const blob = resize(bytes);
+    if (bytes > bloom::kBlobBytesMax) return store_large(head, layers, bytes);
+    char* const blob = cx_.keys.at(key_).resize_blob(cx_.keys.db(), key_, found_, Type::kBloom,
+                                                     Encoding::kModule, bytes);
     if (blob == nullptr) return written(cx_, WriteResult::kNoMemory);
     size_t end = head.copy(blob, head.size());
     for (const bloom::Layer& layer : layers) end = put_layer(blob, end, layer);
@@ -79,7 +82,7 @@ class FilterEdit {
     for (const Bytes item : items) {
       const bloom::Hashes hashes = filter().hashes_of(item);
       const bool is_new = !filter().has(hashes);
-      if (is_new && !filter().add(hashes) && !(grow() && filter().add(hashes))) continue;
+      if (is_new && !add_new(hashes) && !(grow() && add_new(hashes))) continue;
       cx_.reply.boolean(is_new);
       has_changed |= is_new;
       taken += !cx_.reply.failed();
@@ -92,29 +95,56 @@ class FilterEdit {
     cx_.keys.effects()->write(cx_.keys, key_, argv);
   }
 
+  // `bits` is a part of a layer's bits, and as long as `chunk`.
+  void overwrite(Bytes bits, Bytes chunk) {
+    if (large() != nullptr) large()->before_overwrite(bits);
+    std::ranges::copy(chunk, const_cast<char*>(bits.begin()));
+    committed();
+  }
+
  private:
-  char* resize(size_t bytes) {
-    return cx_.keys.at(key_).resize_blob(cx_.keys.db(), key_, found_, Type::kBloom,
-                                         Encoding::kModule, bytes);
+  bloom::LargeFilter* large() const {
+    return static_cast<bloom::LargeFilter*>(found_->collection());
+  }
+
+  // False: the last layer is full.
+  bool add_new(bloom::Hashes item) const {
+    if (large() != nullptr) large()->before_add(item);
+    return filter().add(item);
+  }
+
+  // Gives the key a LargeFilter of `bytes`, which consists of `start` and these empty layers.
+  bool store_large(Bytes start, std::span<const bloom::Layer> layers, size_t bytes) {
+    Keyspace& home = cx_.keys.at(key_);
+    auto* const made = new bloom::LargeFilter(home.heap(), start);
+    WriteResult result = WriteResult::kNoMemory;
+    if (char* const blob = made->grow(bytes)) {
+      size_t end = start.size();
+      for (const bloom::Layer& layer : layers) end = put_layer(blob, end, layer);
+      result = exists() ? home.reform(cx_.keys.db(), key_, found_, value_of(made))
+                        : cx_.keys.put(key_, found_, value_of(made), kNoExpiry, Event::kNone);
+    }
+    if (result != WriteResult::kOk) home.heap().discard(made);
+    return written(cx_, result);
   }
 
   // After one failure it tries no more, so the items that were added are the first ones.
   bool grow() {
-    // resize_blob() leaves up to 1 MiB of room, which only a large filter can afford.
-    constexpr size_t kCopiedBytesMax = 16 << 20;
     if (!filter().head().scales) return cx_.reply.error("ERR non scaling filter is full"), false;
     const std::optional<bloom::Layer> layer = filter().next_layer();
     if (!layer || cx_.reply.failed())
       return cx_.reply.error("ERR problem inserting into filter"), false;
-    const size_t end = found_->stored().size(), bytes = end + sizeof *layer + layer->bytes();
+    const size_t end = filter().blob().size(), bytes = end + sizeof *layer + layer->bytes();
     if (!may_store_module_value(cx_, key_, bytes)) return false;
-    if (bytes > kCopiedBytesMax) {
-      char* const blob = resize(bytes);
-      return blob == nullptr ? written(cx_, WriteResult::kNoMemory)
-                             : (put_layer(blob, end, *layer), true);
+    if (large() != nullptr) {
+      char* const blob = large()->grow(bytes);
+      if (blob == nullptr) return written(cx_, WriteResult::kNoMemory);
+      put_layer(blob, end, *layer);
+      return true;
     }
+    if (bytes > bloom::kBlobBytesMax) return store_large(filter().blob(), {&*layer, 1}, bytes);
     std::string blob(bytes, '\0');
-    put_layer(blob.data(), found_->stored().copy(blob.data(), end), *layer);
+    put_layer(blob.data(), filter().blob().copy(blob.data(), end), *layer);
     return written(cx_, cx_.keys.at(key_).reform(
                             cx_.keys.db(), key_, found_,
                             {.type = Type::kBloom, .encoding = Encoding::kModule, .bytes = blob}));
@@ -272,8 +302,7 @@ void cmd_bf_loadchunk(Context& cx, Args args) {
   if (bits.empty()) return cx.reply.error("ERR invalid offset - no link found");
   if (chunk.size() > bits.size())
     return cx.reply.error("ERR invalid chunk - Too big for current filter");
-  std::ranges::copy(chunk, const_cast<char*>(bits.begin()));
-  edit.committed();
+  edit.overwrite(bits.substr(0, chunk.size()), chunk);
   cx.reply.ok();
 }
 

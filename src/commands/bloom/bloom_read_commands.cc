@@ -8,6 +8,7 @@
 #include "commands/bloom/bloom_support.h"
 #include "commands/families.h"
 #include "types/bloom/chunks.h"
+#include "types/bloom/large_filter.h"
 
 namespace cobnut {
 namespace {
@@ -17,14 +18,14 @@ std::optional<bloom::Filter> existing_filter(Context& cx, const Key& key) {
   const Entry* const entry = cx.keys.read(key);
   if (entry == nullptr) return cx.reply.error(err::kBloomAbsent), std::nullopt;
   if (!type_or_absent(cx, entry, Type::kBloom)) return std::nullopt;
-  return bloom::Filter(entry->stored());
+  return bloom::filter_of(*entry);
 }
 
 // As on Redis, a key of another type has no item.
 void cmd_bf_exists(Context& cx, Args args) {
   const Entry* const entry = cx.keys.read(args.key());
   const bool is_filter = entry != nullptr && entry->type() == Type::kBloom;
-  const bloom::Filter filter(is_filter ? entry->stored() : Bytes());
+  const bloom::Filter filter = is_filter ? bloom::filter_of(*entry) : bloom::Filter(Bytes());
   for (const Bytes item : args.argv().subspan(2))
     cx.reply.boolean(is_filter && filter.has(filter.hashes_of(item)));
 }
@@ -37,8 +38,7 @@ void cmd_bf_mexists(Context& cx, Args args) {
 void cmd_bf_card(Context& cx, Args args) {
   const Entry* const entry = cx.keys.read(args.key());
   if (!type_or_absent(cx, entry, Type::kBloom)) return;
-  const uint64_t items =
-      entry == nullptr ? 0 : bloom::Filter(entry->stored()).sum(&bloom::Layer::items);
+  const uint64_t items = entry == nullptr ? 0 : bloom::filter_of(*entry).sum(&bloom::Layer::items);
   cx.reply.integer(static_cast<int64_t>(items));
 }
 

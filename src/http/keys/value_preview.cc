@@ -4,7 +4,7 @@
 #include <initializer_list>
 
 #include "base/numbers.h"
-#include "types/bloom/bloom.h"
+#include "types/bloom/large_filter.h"
 #include "types/hash/hash.h"
 #include "types/json/document.h"
 #include "types/json/print.h"
@@ -130,7 +130,7 @@ ValuePreview preview_document(const Entry& entry, int64_t) {
 
 ValuePreview preview_bloom(const Entry& entry, int64_t) {
   ValuePreview preview{.columns = {"property", "value"}};
-  const bloom::Filter filter(entry.bytes());
+  const bloom::Filter filter = bloom::filter_of(entry);
   add_preview_row(preview, {"capacity", std::to_string(filter.sum(&bloom::Layer::capacity))});
   add_preview_row(preview, {"filters", std::to_string(filter.head().layers)});
   if (filter.head().scales)
@@ -169,7 +169,7 @@ std::optional<uint64_t> value_length(const Entry& entry) {
       if (const json::Node root = json::root_of(entry); root.is_container()) return root.count();
       break;
     case Type::kBloom:
-      return bloom::Filter(entry.bytes()).sum(&bloom::Layer::items);
+      return bloom::filter_of(entry).sum(&bloom::Layer::items);
     case Type::kSuggestions:
       return entry.collection()->elements();
     case Type::kEnd:

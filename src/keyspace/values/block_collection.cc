@@ -44,4 +44,8 @@ void BlockCollection::remove_observer(BlockObserver& removed) {
   for (BlockObserver* each : observers().all) each->before_change(block);
 }
 
+void BlockCollection::tell_of_write(Bytes bytes) const {
+  for (BlockObserver* each : observers().all) each->before_write(bytes);
+}
+
 }  // namespace cobnut

@@ -1,6 +1,7 @@
-// The base class of lists and streams. Their elements have no names, so they tell their observers
-// about whole blocks of memory instead: the nodes of a list, and a stream's blocks of entries and
-// leaves of pending entries. A snapshot and a compaction may observe one value at the same time.
+// The base class of the collections that tell their observers about memory, and not about members.
+// Their blocks are the nodes of a list, a stream's blocks of entries and leaves of pending entries,
+// and the leaves of suggestions and JSON documents. A large Bloom filter tells about single bytes.
+// A snapshot and a compaction may observe one value at the same time.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -15,6 +16,8 @@ class BlockObserver {
 
   // Called before the content of the block changes, moves or is freed. The call may be repeated.
   virtual void before_change(const char* block) = 0;
+  // Called before these bytes of a Bloom filter are overwritten.
+  virtual void before_write(Bytes bytes) = 0;
   // Called when no key holds the collection any more. It is freed after its last observer has left.
   virtual void on_discard() = 0;
   // Called before the collection moves to another shard. ENSURES: this observer has left.
@@ -34,6 +37,8 @@ class BlockCollection : public Collection {
 
  protected:
   using Collection::Collection;
+
+  void tell_of_write(Bytes bytes) const;  // REQUIRES: is_observed()
 
  private:
   class Observers;

@@ -1,6 +1,8 @@
 #include "keyspace/values/collection.h"
 
+#include <algorithm>
 #include <cstdlib>
+#include <cstring>
 
 #include "keyspace/values/lazy_free_debt.h"
 #include "keyspace/values/member_observer.h"
@@ -165,6 +167,23 @@ char* Collection::reallocate(char* block, size_t old_bytes, size_t bytes) {
   bytes_ += held - old_held;
   heap_->used_bytes_ += held - old_held;
   return block;
+}
+
+char* Collection::grow_with_zeros(char* block, size_t old_bytes, size_t bytes) {
+  ASSERT_OP(bytes, >, old_bytes);
+  LargeAllocator& allocator = heap_->allocator_;
+  heap_->before_growth(bytes - old_bytes);
+  const size_t old_held = block == nullptr ? 0 : allocator.held_bytes(block, old_bytes);
+  char* const grown =
+      block == nullptr ? allocator.allocate(bytes) : allocator.reallocate(block, old_bytes, bytes);
+  if (grown == nullptr) return nullptr;
+  const size_t zeros_begin = allocator.zero_behind(old_bytes, bytes);
+  if (zeros_begin > old_bytes)
+    memset(grown + old_bytes, 0, std::min(zeros_begin, bytes) - old_bytes);
+  const size_t held = allocator.held_bytes(grown, bytes);
+  bytes_ += held - old_held;
+  heap_->used_bytes_ += held - old_held;
+  return grown;
 }
 
 void Collection::release(char* block, size_t bytes) {

@@ -143,6 +143,9 @@ class Collection {
 
   char* allocate(size_t bytes);  // returns a block aligned to 16 bytes, never nullptr
   char* reallocate(char* block, size_t old_bytes, size_t bytes);
+  // Like reallocate(), for a block that has never been larger. The new bytes are zero, and take no
+  // resident memory yet if possible. Returns nullptr, and changes nothing, if memory runs out.
+  char* grow_with_zeros(char* block, size_t old_bytes, size_t bytes);
   // Frees a block. `bytes` must be the size that was allocated, and release(nullptr, 0) is allowed.
   void release(char* block, size_t bytes);
 

@@ -16,6 +16,8 @@
 #include "rdb/codec.h"
 #include "rdb/file_reader.h"
 #include "rdb/file_writer.h"
+#include "rdb/member_range.h"
+#include "rdb/sliced_record.h"
 #include "server_state/feature_table.h"
 
 namespace cobnut {
@@ -24,14 +26,44 @@ namespace {
 constexpr size_t kRecordsBytes = 1 << 20;  // written at once
 constexpr size_t kKeysOfScan = 256;
 
+// Whether SAVE writes the value in slices, so that it is never in memory twice. A hash, a set or a
+// sorted set cannot have a second observer beside a full sync.
+bool is_saved_in_slices(const Entry& entry, Keyspace& keyspace) {
+  return rdb::SlicedRecord::suits(entry, keyspace) && entry.collection()->bytes() > kRecordsBytes &&
+         !(rdb::has_member_ranges(entry) && entry.collection()->is_observed());
+}
+
+// `records` may have earlier keys, and is empty afterwards.
+Status write_slices(rdb::SlicedRecord& record, int db, rdb::FileWriter& file,
+                    rdb::KeyRecords& records) {
+  constexpr int64_t kSliceUs = 1000;
+  Status done = file.add(db, records);
+  for (bool is_cut = true; is_cut; is_cut = records.is_cut()) {
+    records.clear();
+    if (!done.ok()) {
+      record.abandon();
+      return done;
+    }
+    record.take_slice(kSliceUs, &records);
+    done = file.add(db, records);
+  }
+  records.clear();
+  return done;
+}
+
 // Cold keys are written between two scans, since a damaged one may be evicted.
-Status write_table(const Keyspace& keyspace, int db, rdb::FileWriter& file,
-                   rdb::KeyRecords& records, ColdKeyWriter& cold_writer) {
+Status write_table(Keyspace& keyspace, int db, rdb::FileWriter& file, rdb::KeyRecords& records,
+                   ColdKeyWriter& cold_writer) {
   Status done = Ok{};
   ColdKeys cold;
   const auto save = [&](Bytes key, const Entry& entry) {
     if (entry.is_cold()) {
       cold.emplace_back(keyspace, db, entry);
+    } else if (is_saved_in_slices(entry, keyspace)) {
+      if (!done.ok()) return;
+      const auto sliced = rdb::SlicedRecord::of(key, entry, keyspace, keyspace.now_ms(),
+                                                file.form(), [](int64_t) {});
+      done = write_slices(*sliced, db, file, records);
     } else {
       records.add(key, entry, keyspace, keyspace.now_ms());
     }

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "keyspace/table/scan.h"
 #include "keyspace/values/collection.h"
+#include "persist/queue_limits.h"
 
 namespace cobnut {
 namespace {
@@ -44,7 +45,10 @@ std::vector<ShardSnapshot::Database> ShardSnapshot::end() {
     keyspace_->unpin_tables();
     keyspace_->remove_listener(this);
   }
-  if (begun_) databases_[static_cast<size_t>(begun_db_)].sliced.push_back(std::move(begun_));
+  if (begun_) {
+    databases_[static_cast<size_t>(begun_db_)].sliced.push_back(std::move(begun_));
+    buffers_->values_max = UINT64_MAX;
+  }
   for (const Database& database : databases_) {
     for (const auto& record : database.sliced) record->abandon();
     for (const rdb::KeyRecords& piece : database.put_aside) buffers_->values -= piece.size();
@@ -157,11 +161,14 @@ bool ShardSnapshot::take_put_aside(int64_t budget_us, int* db, rdb::KeyRecords* 
     begun_ = std::move(database.sliced.back());
     begun_db_ = static_cast<int>(i);
     database.sliced.pop_back();
+    buffers_->values_max = values_limit_beside(begun_->value_bytes());
   }
   if (!begun_) return false;
   *db = begun_db_;
   begun_->take_slice(budget_us, records);
-  if (!records->is_cut()) begun_.reset();
+  if (records->is_cut()) return true;
+  begun_.reset();
+  buffers_->values_max = UINT64_MAX;
   return true;
 }
 

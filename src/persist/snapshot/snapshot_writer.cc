@@ -48,7 +48,7 @@ void SnapshotWriter::begin(const rdb::FileForm& form) {
 
 // The walk takes the value only after its shard is unlocked, and then sees the hold.
 void SnapshotWriter::pause_writers() {
-  if (is_above(limits_.queue_bytes, limits_.name_bytes))
+  if (is_above(server_.saving.buffers.values_limit(limits_.queue_bytes), limits_.name_bytes))
     server_.pauses.begin(PauseReason::kSaverBehind);
 }
 
@@ -61,7 +61,8 @@ bool SnapshotWriter::is_above(uint64_t value_bytes, uint64_t name_bytes) const {
 
 void SnapshotWriter::resume_writers() {
   if (!server_.pauses.has(PauseReason::kSaverBehind) ||
-      is_above(limits_.queue_bytes / 2, limits_.name_bytes - kNamesResumeBytes))
+      is_above(server_.saving.buffers.values_limit(limits_.queue_bytes) / 2,
+               limits_.name_bytes - kNamesResumeBytes))
     return;
   server_.pauses.end(PauseReason::kSaverBehind);
   server_.resume_clients();

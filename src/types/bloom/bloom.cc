@@ -95,6 +95,15 @@ bool Filter::add(Hashes item) const {
   });
 }
 
+void Filter::each_byte_to_change(Hashes item, const std::function<void(Bytes)>& visit) const {
+  const Bytes bits = last_bits();
+  const auto layer = load_as<Layer>(bits.begin() - sizeof(Layer));
+  each_bit(head().kind, layer, item, [&](size_t byte, int mask) {
+    if ((bits[byte] & mask) == 0) visit(bits.substr(byte, 1));
+    return true;
+  });
+}
+
 std::optional<Layer> Filter::next_layer() const {
   const Head its = head();
   const auto last = load_as<Layer>(last_bits().begin() - sizeof(Layer));

@@ -13,6 +13,7 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -63,6 +64,7 @@ class Filter {
  public:
   explicit Filter(Bytes blob) : blob_(blob) {}
 
+  Bytes blob() const { return blob_; }
   Head head() const { return load_as<Head>(blob_.begin()); }
   Seeding seeding() const { return load_as<Seeding>(&blob_[sizeof(Head)]); }
   static size_t head_bytes(Flavor kind) {
@@ -85,6 +87,8 @@ class Filter {
   // Adds the item to the last layer. Returns false if that layer is full.
   // REQUIRES: the caller may write to the blob, and the filter does not have the item.
   bool add(Hashes item) const;
+  // Visits each byte of the last layer's bits that add() would change.
+  void each_byte_to_change(Hashes item, const std::function<void(Bytes byte)>& visit) const;
   // Returns the layer to append next, or nullopt if the filter has reached a limit.
   std::optional<Layer> next_layer() const;
 

@@ -93,7 +93,9 @@ void Change::remove(const Location& location) {
 // ---- edits are applied
 
 bool Change::apply(Document* document, Buffer& out) {
-  if (edits_.size() == 1 && overwrite_in_place(edits_[0])) return true;
+  // An edit does not know its leaf, so only a rewrite can tell the observers.
+  const bool is_observed = document != nullptr && document->is_observed();
+  if (edits_.size() == 1 && !is_observed && overwrite_in_place(edits_[0])) return true;
   document_ = document;
   prepare_edits();
   const Edit::Kind of_root = edits_.front().kind;

@@ -49,7 +49,7 @@ Value value_of(Bytes packed, CollectionHeap& heap, bool will_grow) {
       .type = Type::kJson, .encoding = Encoding::kModule, .collection = new Document(heap, root)};
 }
 
-Document::Document(CollectionHeap& heap, Node value) : Collection(heap, sizeof(Document)) {
+Document::Document(CollectionHeap& heap, Node value) : BlockCollection(heap, sizeof(Document)) {
   put_branch(root_, value);
 }
 
@@ -219,6 +219,7 @@ void Document::extend(Branch& string, Bytes suffix) {
   const size_t size = string.whole_bytes + suffix.size();
   if (size > leaf.size) {
     const size_t room = size + size / 8;
+    before_leaf_changes(leaf);
     leaf.data = reallocate(leaf.data, leaf.size, room);
     leaf.size = static_cast<uint32_t>(room);
   }
@@ -226,9 +227,15 @@ void Document::extend(Branch& string, Bytes suffix) {
   string.whole_bytes = leaf.whole_bytes = static_cast<uint32_t>(size);
 }
 
+void Document::before_leaf_changes(const BranchLeaf& leaf) const {
+  if (!is_observed()) return;
+  for (size_t at = 0; at < leaf.size; at += kStringBlockBytes) before_change(leaf.data + at);
+}
+
 // ---- freeing them
 
 void Document::free_leaf(Branch& branch, const BranchLeaf& leaf) {
+  before_leaf_changes(leaf);
   release(leaf.data, leaf.size);
   branch.count -= leaf.count;
   branch.whole_bytes -= leaf.whole_bytes;

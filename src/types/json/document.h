@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "keyspace/keyspace.h"
-#include "keyspace/values/collection.h"
+#include "keyspace/values/block_collection.h"
 #include "types/json/node.h"
 
 namespace cobnut::json {
@@ -22,8 +22,11 @@ Node root_of(const Entry& entry);
 // REQUIRES: `packed` is one value without branches.
 Value value_of(Bytes packed, CollectionHeap& heap, bool will_grow = false);
 
-class Document final : public Collection {
+class Document final : public BlockCollection {
  public:
+  // Observers get each leaf as a block, and a long string as blocks of this size (Y2).
+  static constexpr size_t kStringBlockBytes = 32 << 10;
+
   Document(CollectionHeap& heap, Node value);  // REQUIRES: `value` has no branches
 
   Node root() const { return Node(root_); }
@@ -59,6 +62,7 @@ class Document final : public Collection {
   char* put_branch(char* to, Node value);
   void cut_leaves(Branch& branch, Bytes children, std::vector<BranchLeaf>& to);
   BranchLeaf make_leaf(Branch& branch, Bytes children);
+  void before_leaf_changes(const BranchLeaf& leaf) const;
   void free_leaf(Branch& branch, const BranchLeaf& leaf);
   void splice_leaves(Branch& branch, size_t first, size_t end, std::span<const BranchLeaf> leaves);
   void index_members(Branch& branch, size_t first);

@@ -113,7 +113,6 @@ class PendingTable {
   void for_each_leaf(Visit visit) const {
     for (auto leaf = leaves_.first(); leaf; leaf.next()) visit(leaf->data);
   }
-  static size_t leaf_bytes(const char* data) { return header(data).capacity; }
   static size_t leaf_rows(const char* data) { return header(data).count; }
   static StreamId id_at(const char* data, size_t row);
   static PendingEntry entry_at(const char* data, size_t at);

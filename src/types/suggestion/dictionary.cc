@@ -83,9 +83,9 @@ size_t partition_point_of(const Subtree& root, IsBefore is_before) {
   return position + (std::ranges::partition_point(slots, is_before) - slots.begin());
 }
 
-void visit_below(const Subtree& tree, const std::function<void(const Suggestion&)>& visit) {
+void visit_below(const Subtree& tree, const std::function<void(const Leaf&)>& visit) {
   if (tree.height == 0) {
-    for (const Suggestion* each : tree.leaf().used()) visit(*each);
+    visit(tree.leaf());
   } else {
     for (const Subtree& child : tree.branch().used()) visit_below(child, visit);
   }
@@ -93,7 +93,7 @@ void visit_below(const Subtree& tree, const std::function<void(const Suggestion&
 
 }  // namespace
 
-Dictionary::Dictionary(CollectionHeap& heap) : Collection(heap, sizeof(Dictionary)) {
+Dictionary::Dictionary(CollectionHeap& heap) : BlockCollection(heap, sizeof(Dictionary)) {
   root_.node = make_node<Suggestion*>();
 }
 
@@ -130,6 +130,12 @@ const Suggestion& Dictionary::at(size_t position) const {
 }
 
 void Dictionary::for_each(const std::function<void(const Suggestion&)>& visit) const {
+  for_each_leaf([&](const Leaf& leaf) {
+    for (const Suggestion* each : leaf.used()) visit(*each);
+  });
+}
+
+void Dictionary::for_each_leaf(const std::function<void(const Leaf&)>& visit) const {
   visit_below(root_, visit);
 }
 
@@ -143,6 +149,7 @@ void Dictionary::set(Bytes text, float score, Bytes payload) {
   edit(position, [&](Leaf& leaf, size_t index) {
     Suggestion*& old = leaf.slots[index];
     if (payload.begin() == old->payload().begin() && payload.size() == old->payload_bytes) {
+      before_change(old);
       old->score = score;
     } else {
       destroy(std::exchange(old, make(key, text, score, payload)));
@@ -202,6 +209,7 @@ void Dictionary::insert(size_t position, Suggestion* suggestion) {
 }
 
 void Dictionary::destroy(Suggestion* suggestion) {
+  before_change(suggestion);
   release(reinterpret_cast<char*>(suggestion), suggestion->block_bytes());
 }
 
@@ -228,6 +236,7 @@ void Dictionary::edit(size_t position, const LeafEdit& change, const Summary* ad
 void Dictionary::edit_below(Subtree& tree, size_t position, bool appends, const LeafEdit& change,
                             const Summary* added) {
   if (tree.height == 0) {
+    before_change(tree.node);
     change(tree.leaf(), position);
   } else {
     const size_t index = child_with(tree.branch(), position);
@@ -263,6 +272,8 @@ void Dictionary::rebalance_as(Branch& parent, size_t index, bool appends) {
   for (size_t right = std::max<size_t>(index, 1); right < std::min(index + 2, parent.size);
        right++) {
     if (node(right - 1).size + node(right).size > kMergedSlotsMax) continue;
+    before_change(&node(right - 1));
+    before_change(&node(right));
     move_slots(node(right), 0, node(right - 1));
     summarize(parent.slots[right - 1]);
     return remove(right);

@@ -6,7 +6,7 @@
 // and its functions recurse no deeper than that.
 //
 // Owner: the thread that holds the shard. Any number of readers may call the const functions.
-// Cost: O(log N) for a change. A suggestion takes its block, and about 17 bytes of the tree.
+// Cost: O(log N) for a change. A suggestion takes its block, and about 18 bytes of the tree.
 #pragma once
 
 #include <array>
@@ -17,7 +17,7 @@
 
 #include "base/bytes.h"
 #include "keyspace/keyspace.h"
-#include "keyspace/values/collection.h"
+#include "keyspace/values/block_collection.h"
 #include "keyspace/values/entry.h"
 #include "types/suggestion/suggestion.h"
 
@@ -49,7 +49,7 @@ struct Subtree {
   Branch& branch() const { return *static_cast<Branch*>(node); }
 };
 
-class Dictionary final : public Collection {
+class Dictionary final : public BlockCollection {
  public:
   explicit Dictionary(CollectionHeap& heap);
   // REQUIRES: the entry has Type::kSuggestions.
@@ -70,6 +70,8 @@ class Dictionary final : public Collection {
   size_t end_of_prefix(Bytes prefix) const;
   const Suggestion& at(size_t position) const;  // REQUIRES: position < elements()
   void for_each(const std::function<void(const Suggestion&)>& visit) const;
+  // Observers hear of a leaf before it changes, and then of each suggestion that does (Y2).
+  void for_each_leaf(const std::function<void(const Leaf&)>& visit) const;
 
   size_t elements() const override { return root_.count; }
   bool free_some(size_t elements) override;

@@ -10,11 +10,12 @@ from tests.harness.runner import named, positive, tests_in, with_seeds
 
 from . import (crashes, faults, histories, layouts, maps_and_stores, operations, parts, queues, releases, replicas,
                side_data)
+from . import huge_keys, pieces
 
 CRASHES = [crashes.kills, crashes.power_cuts, crashes.torn_writes]
 SCENARIOS = (named([histories.random_history, *CRASHES]) |
              tests_in(histories, faults, operations, replicas, maps_and_stores, parts, queues, side_data, layouts,
-                      releases))
+                      releases, pieces, huge_keys))
 HISTORIES_FOR_RECORDING = 30
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 3 --samples 25", seconds=50)
 

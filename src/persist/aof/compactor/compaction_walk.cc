@@ -193,7 +193,7 @@ void CompactionWalk::visit_segment(int db) {
   }
 }
 
-void CompactionWalk::visit(const Name& name, bool may_freeze) {
+void CompactionWalk::visit(const Name& name, int spoiled_copies) {
   const Found found = home().peek(name.first, Key(Bytes(name.second)));
   const Area to = found ? judge(name.first, *found.entry) : Area::kNone;
   if (to == Area::kNone) return;
@@ -204,7 +204,7 @@ void CompactionWalk::visit(const Name& name, bool may_freeze) {
     if (gathered_.is_full()) cold_batch_ = ColdBatch::kAwaitsRead;
     return;
   }
-  if (may_freeze && FrozenCopy::suits(*found.entry)) return freeze(name, *found.entry);
+  if (FrozenCopy::suits(*found.entry) && freeze(name, *found.entry, spoiled_copies)) return;
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
   partial_copy_ = PartialCopy{.name = name};
   copy_part();
@@ -319,12 +319,21 @@ uint64_t CompactionWalk::estimate(const Entry& entry) {
   if (entry.type() == Type::kJson) return others + json::estimate_text_size(json::root_of(entry));
   const Collection* const collection = entry.collection();
   if (collection == nullptr) return others + entry.expanded_size();
+  if (entry.type() == Type::kBloom) return others + collection->bytes();
   const double share =
       static_cast<double>(collection_record_bytes_) / static_cast<double>(collection_bytes_);
   return others + static_cast<uint64_t>(share * static_cast<double>(collection->bytes()));
 }
 
 // ---- copies
+
+void CompactionWalk::count_copy(const Entry& entry, uint64_t record_bytes) {
+  counts_.living += record_bytes;
+  if (entry.collection() == nullptr || entry.type() == Type::kJson || entry.type() == Type::kBloom)
+    return;
+  collection_bytes_ += entry.collection()->bytes();
+  collection_record_bytes_ += record_bytes;
+}
 
 void CompactionWalk::copy(int db, Found found, Area to) {
   ASSERT(to == Area::kStream || !found->location().is_changed());  // K1
@@ -340,12 +349,7 @@ void CompactionWalk::copy(int db, Found found, Area to) {
   append_value_record(records, record_of_key(home(), now_ms_, named, found->key(), *found.entry),
                       *whole);
   const uint64_t bytes = records.size() - before;
-  counts_.living += bytes;
-  if (const Collection* const collection = found->collection();
-      collection != nullptr && found->type() != Type::kJson) {
-    collection_bytes_ += collection->bytes();
-    collection_record_bytes_ += bytes;
-  }
+  count_copy(*found.entry, bytes);
   if (kept == nullptr && found->is_sticky() && stream_.format() < kSecondFormat) {
     const Bytes stick[] = {"STICK", found->key()};
     append_record(records, {.flags = Record::kJoined, .db = named, .argv = stick});
@@ -388,22 +392,33 @@ void CompactionWalk::copy_part() {
   home().set_location(db, found, is_changed ? cut.location.changed() : cut.location);
   cut.next_hash = next.value_or(0);
   if (next) return;
-  counts_.living += cut.parts.bytes;
-  collection_bytes_ += found->collection()->bytes();
-  collection_record_bytes_ += cut.parts.bytes;
+  count_copy(*found.entry, cut.parts.bytes);
   const uint64_t last = cut.parts.numbers.back();
   shards_[shard_].parted[last] = std::move(cut.parts);
   partial_copy_.reset();
 }
 
-// ---- large lists and streams (K7)
+// ---- frozen values (K7)
 
-void CompactionWalk::freeze(const Name& name, const Entry& entry) {
+// False: too many copies were spoiled.
+bool CompactionWalk::freeze(const Name& name, const Entry& entry, int spoiled_copies) {
+  constexpr int kAttemptsForPieces = 3;
+  const FrozenCopy::Form form = FrozenCopy::form_for(entry, stream_.file_bytes());
+  const bool has_pieces = form == FrozenCopy::Form::kPieces;
+  if (spoiled_copies >= (has_pieces ? kAttemptsForPieces : 1)) return false;
   stream_.need_format(entry.has_map_ttl() ? kMapTtlFormat : kSecondFormat);
   frozen_name_ = name;
+  spoiled_copies_ = spoiled_copies;
   frozen_copy_ = std::make_unique<FrozenCopy>(
-      record_of_key(home(), now_ms_, name.first, name.second, entry), entry);
+      record_of_key(home(), now_ms_, name.first, name.second, entry), entry, form);
   frozen_shard_.store(server_.shards[shard_]);
+  if (!has_pieces) return true;
+  stream_.need_format(kPieceFormat);
+  frozen_pieces_ = {};
+  const size_t before = records_.size();
+  frozen_copy_->append_opening(records_);
+  count_pieces(records_.size() - before);
+  return true;
 }
 
 void CompactionWalk::note_changes(const Effects& effects) {
@@ -416,21 +431,53 @@ void CompactionWalk::make_room() {
   if (frozen_copy_) frozen_copy_->make_room();
 }
 
+bool CompactionWalk::is_urgent() const { return frozen_copy_ && frozen_copy_->is_urgent(); }
+
 void CompactionWalk::copy_frozen() {
   const auto& [db, key] = frozen_name_;
-  Found found = home().peek(db, Key(Bytes(key)));
+  const Found found = home().peek(db, Key(Bytes(key)));
   if (!found || !is_logged(db, *found.entry) || !frozen_copy_->stands_for(*found.entry)) {
     drop_frozen_copy();
-    if (found && FrozenCopy::suits(*found.entry)) return visit(frozen_name_, false);
+    if (found && FrozenCopy::suits(*found.entry)) return visit(frozen_name_, spoiled_copies_ + 1);
     waiting_.insert(frozen_name_);
-    return;
+  } else if (frozen_copy_->form() == FrozenCopy::Form::kPieces) {
+    copy_pieces(found);
+  } else {
+    copy_into_frame(found);
   }
+}
+
+// The key keeps its old location until the copy is complete.
+void CompactionWalk::copy_pieces(Found found) {
+  const size_t before = records_.size();
+  const bool has_more = frozen_copy_->append_pieces(records_, deadline_us_);
+  const LogLocation last = count_pieces(records_.size() - before);
+  if (has_more) return;
+  count_copy(*found.entry, frozen_pieces_.bytes);
+  home().set_location(frozen_name_.first, found,
+                      frozen_copy_->has_changes() ? last.changed() : last);
+  const uint64_t number = frozen_pieces_.numbers.back();
+  shards_[shard_].parted[number] = std::move(frozen_pieces_);
+  drop_frozen_copy();
+}
+
+// Counts the records that the copy has just appended (A1), and returns the location of the last.
+LogLocation CompactionWalk::count_pieces(size_t bytes) {
+  frozen_pieces_.bytes += bytes;
+  LogLocation last;
+  while (frozen_pieces_.numbers.size() < frozen_copy_->records_appended()) {
+    frozen_pieces_.numbers.push_back(home().locations().next(Area::kStream));
+    last = home().locations().count(Area::kStream);
+  }
+  return last;
+}
+
+void CompactionWalk::copy_into_frame(Found found) {
+  const int db = frozen_name_.first;
   FrozenCopy& frozen = *frozen_copy_;
   if (frozen.write_slice(deadline_us_)) return;
   ASSERT(records_.empty());  // A1: no copy is counted and not yet appended
-  counts_.living += frozen.value_bytes();
-  collection_bytes_ += found->collection()->bytes();
-  collection_record_bytes_ += frozen.value_bytes();
+  count_copy(*found.entry, frozen.value_bytes());
   const LogLocation location = home().locations().count(Area::kStream);
   home().set_location(db, found, frozen.has_changes() ? location.changed() : location);
   uint32_t serial = 0;

@@ -21,9 +21,11 @@
 //       shard must be followed by a full one.
 //   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
 //       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
-//   K7  A large list or stream is serialized in slices, and then appended in one frame with the
-//       changes since its first slice (frozen_copy.h). So K1 holds for that frame as a whole. If
-//       the copy is spoiled, the key is judged again, and such a value is copied at once.
+//   K7  Any other large collection is frozen, and serialized in slices (frozen_copy.h). It may be
+//       appended in one frame with the changes since its first slice, and K1 holds for that frame.
+//       Or it is appended in pieces, K1 holds for their opening, and the walk remembers them like
+//       parts. If the copy is spoiled, the key is judged again. It is copied at once after one
+//       attempt for a frame, or three for pieces.
 //
 // A slice holds its shard for about 50 us, or for 128 KB of copies. Owner: the thread that holds
 // the shard of the slice; swap_databases() and begin() hold all.
@@ -94,8 +96,9 @@ class CompactionWalk {
 
   // -- the compactor's thread, between two slices (K6, K7)
   void make_room();
-  void read_ahead();  // waits for the disk, if the next slice needs that
-  void drop_loads();  // frees the values that were read
+  bool is_urgent() const;  // a pause would make the memory of a frozen copy grow
+  void read_ahead();       // waits for the disk, if the next slice needs that
+  void drop_loads();       // frees the values that were read
   void read_samples() { cold_documents_.correct(home(), &counts_.living); }  // after each slice
   // Why the last slice has stopped at a key. The next one tries it again. Empty: it has not.
   const std::string& obstacle() const { return obstacle_; }
@@ -126,7 +129,7 @@ class CompactionWalk {
   bool step();
   bool has_room() const;
   void visit_segment(int db);
-  void visit(const Name& name, bool may_freeze = true);
+  void visit(const Name& name, int spoiled_copies = 0);
   void visit_cold();
   bool is_logged(int db, const Entry& entry) const;
   Area judge(int db, Entry& entry);
@@ -137,8 +140,12 @@ class CompactionWalk {
   void copy(int db, Found found, Area to);
   void leave_out(int db, const Entry& stub, tier::Fault fault);
   void copy_part();
-  void freeze(const Name& name, const Entry& entry);
+  bool freeze(const Name& name, const Entry& entry, int spoiled_copies);
   void copy_frozen();
+  void copy_into_frame(Found found);
+  void copy_pieces(Found found);
+  LogLocation count_pieces(size_t bytes);
+  void count_copy(const Entry& entry, uint64_t record_bytes);
   void flush();
   void append(size_t index, Bytes records);
   void note_appended(size_t index, uint32_t serial, size_t bytes);
@@ -166,6 +173,8 @@ class CompactionWalk {
   std::optional<PartialCopy> partial_copy_;
   std::unique_ptr<FrozenCopy> frozen_copy_;
   Name frozen_name_;
+  Parts frozen_pieces_;
+  int spoiled_copies_ = 0;                           // earlier attempts for that key
   std::atomic<const Shard*> frozen_shard_{nullptr};  // the holders of all shards read it
   ColdBatch cold_batch_ = ColdBatch::kGathers;
   std::set<Name> cold_;  // the keys of that batch

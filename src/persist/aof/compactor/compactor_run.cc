@@ -74,7 +74,7 @@ class Compactor::Pace {
   bool is_ahead() {
     const bool late = look();
     if (compactor_.stream_.waiting() > (late ? kWaitingMostWhenLate : kWaitingMost)) return true;
-    if (late) return false;
+    if (late || compactor_.walk_.is_urgent()) return false;
     if (compactor_.writer_.closed_files() > kClosedFilesMost) return true;
     if (compactor_.hurries_.load()) return false;
     const auto elapsed_ms = static_cast<uint64_t>(monotonic_clock_ms() - began_ms_) + 1;

@@ -5,12 +5,13 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/random.h"
 #include "persist/aof/compactor/value_parts.h"
 
 namespace cobnut::aof {
 namespace {
 
-constexpr size_t kFrozenSliceBytes = 128 << 10;
+constexpr size_t kFrozenSliceBytes = 256 << 10;
 // For one slice, its last block, and the changes that arrive before it.
 constexpr size_t kFrameRoomBytes = 4 * kFrozenSliceBytes;
 
@@ -20,16 +21,38 @@ bool FrozenCopy::suits(const Entry& entry) {
   return rdb::FrozenValue::suits(entry) && entry.collection()->bytes() > kWholeValueBytesMax;
 }
 
+FrozenCopy::Form FrozenCopy::form_for(const Entry& entry, uint64_t file_bytes) {
+  return entry.collection()->bytes() / 2 > file_bytes ? Form::kPieces : Form::kOneFrame;
+}
+
 // Nothing is charged: the walk has one copy at a time, which keeps each old block at most once.
-FrozenCopy::FrozenCopy(const Record& record, const Entry& entry)
-    : db_(record.db),
+FrozenCopy::FrozenCopy(const Record& record, const Entry& entry, Form form)
+    : form_(form),
       key_(record.key),
+      record_(record),
       value_(entry, rdb::Writer(rdb::LongTexts::kPlain), [](int64_t) {}),
-      needed_bytes_(entry.collection()->bytes() + kFrameRoomBytes) {
+      copy_id_(fast_random()) {
+  record_.key = key_;
+  if (form == Form::kPieces) {
+    record_.flags &= Record::kStays;
+    return;
+  }
+  needed_bytes_ = entry.collection()->bytes() + kFrameRoomBytes;
   begin_record(frame_.text(), record);
 }
 
+bool FrozenCopy::is_urgent() const {
+  constexpr size_t kCopiedBytesMax = 2 << 20;
+  return value_.copied_bytes() > kCopiedBytesMax;
+}
+
+// ---- changes
+
 bool FrozenCopy::is_spoiled_by(const Effects::Change& change) const {
+  using Whole = Effects::Change::Whole;
+  if (change.whole == Whole::kFlushed) return change.db == record_.db;
+  if (change.whole == Whole::kSwapped)
+    return change.db == record_.db || change.other_db == record_.db;
   if (change.is_whole()) return true;
   return change.kind == Mutation::Kind::kRemoved && is_key(change.db, change.key.bytes);
 }
@@ -47,10 +70,14 @@ void FrozenCopy::follow(const Effects& effects, const SideDataList& side_data) {
     const Bytes bytes = from.substr(0, from.size() - rest.size());
     is_spoiled_ = !is_command || (record.flags & (Record::kMade | Record::kGone)) != 0 ||
                   record.is_unlogged || record.is_log_only ||
-                  changes_.size() + bytes.size() > kChangesBytesMax;
-    if (!is_spoiled_) changes_ += bytes;
+                  (form_ == Form::kOneFrame && changes_.size() + bytes.size() > kChangesBytesMax);
+    if (!is_spoiled_ && form_ == Form::kOneFrame) changes_ += bytes;
+    has_changes_ = true;
+    value_.note_change(bytes.size());
   }
 }
+
+// ---- one frame
 
 // Pages that are never written cost nothing, so it asks for more than it needs.
 void FrozenCopy::make_room() {
@@ -69,6 +96,30 @@ bool FrozenCopy::write_slice(int64_t deadline_us) {
   end_record(text, RecordBuffer::kRoomBytes);
   text += changes_;
   frame_.seal();
+  return false;
+}
+
+// ---- pieces
+
+void FrozenCopy::append(std::string& to, PieceContent piece) {
+  piece.copy = copy_id_;
+  append_piece(to, record_, piece);
+  records_appended_++;
+}
+
+void FrozenCopy::append_opening(std::string& to) {
+  ASSERT(records_appended_ == 0 && !has_changes_);
+  append(to, {.step = PieceContent::Step::kOpen});
+}
+
+bool FrozenCopy::append_pieces(std::string& to, int64_t deadline_us) {
+  ASSERT(!is_spoiled_ && records_appended_ > 0);
+  const auto take = [&](uint32_t first, uint32_t count, Bytes bytes) {
+    append(to,
+           {.step = PieceContent::Step::kBytes, .first = first, .count = count, .bytes = bytes});
+  };
+  if (value_.write_pieces(kFrozenSliceBytes, deadline_us, take)) return true;
+  append(to, {.step = PieceContent::Step::kClose, .count = value_.pieces()});
   return false;
 }
 

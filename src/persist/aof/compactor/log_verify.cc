@@ -112,7 +112,7 @@ class LocationCheck {
   Status compare(Record record, const FileFrame& frame, const Entry& entry) {
     if (record.key_name() != entry.key())
       return Error{"the place of " + printable(entry.key()) + " has another key"};
-    if (entry.location().is_changed() || record.kind == Record::Kind::kPart) return Ok{};
+    if (entry.location().is_changed() || record.is_fragment()) return Ok{};
     const Key key(entry.key());
     const MaterializedEntry whole(server_.shards.of(key.position).keyspace, entry);
     if (!whole) return Error{"the cold value of " + printable(entry.key()) + " cannot be read"};

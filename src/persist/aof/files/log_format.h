@@ -36,9 +36,10 @@
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
 // with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
 // producers or released entries. Format 7 adds the suggestions of FT.SUGADD, and the synonyms in
-// the group record of a search index.
+// the group record of a search index. Format 8 adds Record::Kind::kPiece.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -55,8 +56,10 @@ constexpr uint16_t kSecondFormat = 2;
 constexpr uint16_t kOutboxFormat = 3;
 constexpr uint16_t kRenameFormat = 3;
 constexpr uint16_t kMapTtlFormat = 4;
-// The newest format that this server knows. From 5 on, each format is a row of kFeatureRows.
-constexpr uint16_t kFormat = kFeatures.rows().back().log_format;
+constexpr uint16_t kPieceFormat = 8;
+// The newest format that this server knows. Each format without a name here is a row of
+// kFeatureRows.
+constexpr uint16_t kFormat = std::max(kPieceFormat, kFeatures.rows().back().log_format);
 constexpr size_t kUnit = 8;  // bytes
 
 struct FileHeader {

@@ -66,6 +66,15 @@ std::string other_line_of(const Record& record) {
          in_quotes(store.map) + " " + in_quotes(store.key);
 }
 
+std::string piece_line_of(Bytes key, const PieceContent& piece) {
+  const std::string copy = "copy " + std::to_string(piece.copy) + " of " + in_quotes(key);
+  const std::string pieces = std::to_string(piece.count) + " pieces";
+  if (piece.step == PieceContent::Step::kOpen) return copy + " begins";
+  if (piece.step == PieceContent::Step::kClose) return copy + " ends with " + pieces;
+  return copy + " has " + pieces + " from " + std::to_string(piece.first) +
+         " on: " + in_quotes(piece.bytes);
+}
+
 std::string line_of(const Record& record) {
   std::string line = record.flags & Record::kJoined ? "  + " : "  ";
   if (record.kind == Record::Kind::kCompaction)
@@ -79,6 +88,7 @@ std::string line_of(const Record& record) {
   if (!record.has_key() && record.kind != Record::Kind::kCommand)
     return line + other_line_of(record);
   if (record.kind == Record::Kind::kPart) line += "part of the ";
+  if (const auto piece = piece_in(record)) return line + piece_line_of(record.key, *piece);
   if (record.kind != Record::Kind::kCommand) {
     line += "value of " + in_quotes(record.key);
     if (record.expiry_ms != -1) line += " until " + std::to_string(record.expiry_ms);

@@ -219,7 +219,9 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
     whole_ = whole_ || record.from == reader_.from();
     return Ok{};
   }
+  if (record.kind == Record::Kind::kPiece) return apply_piece(file, item);
   if (record.kind != Record::Kind::kPart) parts_.note(record);
+  if (pieces_.has_open_copies()) note_for_pieces(file, item);
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_ignores_expiry((item.frame->header.flags & FrameHeader::kBeforeAllExpiry) != 0);
   // Before the value is there. The first walk of a shard would add it to the sample once more.
@@ -288,6 +290,56 @@ Status LogApplier::apply_other(const Item& item, uint64_t hash_seed) {
   }
   return Ok{};
 }
+
+// ---- values in pieces
+
+// Until the end of its compaction, a start has a key only through the copies.
+bool LogApplier::needs_copies(const CheckedFile& file) const {
+  return !whole_ || file.marks != nullptr;
+}
+
+// The records of side data name a key, but do not change it.
+void LogApplier::note_for_pieces(const CheckedFile& file, const Item& item) {
+  const Record& record = item.record;
+  const bool is_command = record.kind == Record::Kind::kCommand;
+  if (item.home == nullptr || (is_command && server_.side_data.of_command(record.argv[0]))) return;
+  pieces_.follow(record, item.frame->header, *item.home, needs_copies(file));
+}
+
+// The old value and the serialized one are freed early, so at most two of the three are in memory.
+Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
+  Keyspace& home = *item.home;
+  const int db = item.record.db;
+  if (Status known = check_database(db, home.databases()); !known.ok())
+    return Error{file.path + ": " + known.error()};
+  auto added = pieces_.add(item.record, home, needs_copies(file));
+  if (!added.ok()) return judge(file, *item.frame, Error{added.error()});
+  if (*added == nullptr) return Ok{};
+  PiecedValue& value = **added;
+  {
+    const IgnoreExpiry still(home);
+    if (const Found old = home.peek(db, item.key)) home.remove(db, item.key, old, Event::kNone);
+    while (home.heap().free_step()) {
+    }
+  }
+  Item step = item;
+  step.location = {};  // a location cannot name all pieces (A3)
+  step.record.kind = Record::Kind::kValue;
+  step.record.value = value.body();
+  if (Status stored = apply(file, step); !stored.ok()) return stored;
+  value.free_body();
+
+  FileFrame frame = *item.frame;
+  step.frame = &frame;
+  step.used_ms = 0;
+  return value.take_changes([&](const Record& change, const FrameHeader& header) {
+    step.record = change;
+    frame.header = header;
+    return apply(file, step);
+  });
+}
+
+// ---- other records
 
 Status LogApplier::apply_rename(const Record& record) {
   const RenameContent rename = *rename_in(record);

@@ -15,6 +15,7 @@
 #include "executor/replay.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/aof/replay/part_merger.h"
+#include "persist/aof/replay/piece_merger.h"
 #include "persist/aof/replay/sorted_file.h"
 #include "server_state/server.h"
 
@@ -63,6 +64,9 @@ class LogApplier {
   LogLocation count(const CheckedFile& file, Keyspace& home) const;
   static void give_location(const Item& item);
   Status apply_other(const Item& item, uint64_t hash_seed);
+  bool needs_copies(const CheckedFile& file) const;
+  void note_for_pieces(const CheckedFile& file, const Item& item);
+  Status apply_piece(const CheckedFile& file, const Item& item);
   Status apply_rename(const Record& record);
   Status apply_batch(const CheckedFile& file);
   Status apply_with_tier(const CheckedFile& file, std::span<const Item> batch);
@@ -79,6 +83,7 @@ class LogApplier {
   Rendezvous* const rendezvous_;
   Replay replay_;
   PartMerger parts_;
+  PieceMerger pieces_;
   const Options& options_;
   const size_t first_;          // the number of its first shard
   const bool gives_locations_;  // not for DEBUG LOADAOF: its files are counted already

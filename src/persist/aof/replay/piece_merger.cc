@@ -1,0 +1,117 @@
+#include "persist/aof/replay/piece_merger.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "memory/large.h"
+
+namespace cobnut::aof {
+
+PiecedValue::PiecedValue(const Record& opening, uint64_t copy)
+    : db_(opening.db), key_(opening.key), copy_(copy) {}
+
+PiecedValue::~PiecedValue() { free_body(); }
+
+// ---- the pieces of one value
+
+Status PiecedValue::add(const PieceContent& piece) {
+  if (piece.first != next_) {
+    early_[piece.first] = {piece.count, std::string(piece.bytes)};
+    return Ok{};
+  }
+  Status added = extend_body(piece.count, piece.bytes);
+  while (added.ok() && !early_.empty() && early_.begin()->first == next_) {
+    const Run& run = early_.begin()->second;
+    added = extend_body(run.count, run.bytes);
+    early_.erase(early_.begin());
+  }
+  return added;
+}
+
+Status PiecedValue::extend_body(uint32_t count, Bytes bytes) {
+  if (const size_t needed = body_bytes_ + bytes.size(); needed > body_capacity_) {
+    LargeAllocator& allocator = large_allocator(AllocatorKind::kPooled);
+    const size_t capacity = needed + needed / 4;
+    char* const grown = body_ == nullptr ? allocator.allocate(capacity)
+                                         : allocator.reallocate(body_, body_capacity_, capacity);
+    if (grown == nullptr) return Error{"no memory for the pieces of a value"};
+    body_ = grown;
+    body_capacity_ = capacity;
+  }
+  std::ranges::copy(bytes, body_ + body_bytes_);
+  body_bytes_ += bytes.size();
+  next_ += count;
+  return Ok{};
+}
+
+void PiecedValue::free_body() {
+  if (body_ != nullptr) large_allocator(AllocatorKind::kPooled).release(body_, body_capacity_);
+  body_ = nullptr;
+  body_bytes_ = body_capacity_ = 0;
+}
+
+// ---- its changes
+
+void PiecedValue::add_change(const Record& record, const FrameHeader& frame) {
+  constexpr size_t kGroupBytesMax = 16 << 10;  // a longer string would have much spare room
+  if (changes_.empty() || changes_.back().records.size() >= kGroupBytesMax ||
+      changes_.back().frame.now_ms != frame.now_ms || changes_.back().frame.flags != frame.flags)
+    changes_.push_back({frame, {}});
+  std::string& records = changes_.back().records;
+  const size_t before = records.size();
+  append_record(records, record);
+  change_bytes_ += records.size() - before;
+}
+
+Status PiecedValue::take_changes(const Apply& apply) {
+  std::vector<Bytes> argv;
+  Record record;
+  for (; !changes_.empty(); changes_.pop_front()) {
+    for (Bytes rest = changes_.front().records; !rest.empty();) {
+      ASSERT(read_record(&rest, &argv, &record));
+      if (Status applied = apply(record, changes_.front().frame); !applied.ok()) return applied;
+    }
+  }
+  return Ok{};
+}
+
+// ---- all values
+
+Result<std::unique_ptr<PiecedValue>> PieceMerger::add(const Record& record, const Keyspace& home,
+                                                      bool is_needed) {
+  using Step = PieceContent::Step;
+  const PieceContent piece = *piece_in(record);
+  if (piece.step == Step::kOpen) open_[&home] = std::make_unique<PiecedValue>(record, piece.copy);
+  const auto open = open_.find(&home);
+  const bool is_open = open != open_.end() && open->second->copy() == piece.copy &&
+                       open->second->is_of(record.db, record.key);
+  if (is_open && piece.step == Step::kBytes) {
+    if (Status added = open->second->add(piece); !added.ok()) return Error{added.error()};
+  }
+  std::unique_ptr<PiecedValue> closed;
+  if (piece.step != Step::kClose) return closed;
+  if (is_open) closed = std::move(open_.extract(open).mapped());
+  if (closed != nullptr && !closed->has_all(piece.count)) closed.reset();
+  if (closed == nullptr && is_needed) return Error{"some pieces of a value are missing"};
+  return closed;
+}
+
+// A copy that a crash has cut off would collect changes up to the end of the log. It is not needed,
+// since the compaction that a start relies on has ended before it.
+void PieceMerger::follow(const Record& record, const FrameHeader& frame, const Keyspace& home,
+                         bool is_needed) {
+  constexpr size_t kNeedlessChangesBytesMax = 64 << 20;
+  const auto open = open_.find(&home);
+  if (open == open_.end() || !open->second->is_of(record.db, record.key_name())) return;
+  const bool is_in_place = record.kind == Record::Kind::kCommand &&
+                           (record.flags & (Record::kMade | Record::kGone)) == 0;
+  if (is_in_place && (is_needed || open->second->change_bytes() < kNeedlessChangesBytesMax)) {
+    open->second->add_change(record, frame);
+  } else {
+    open_.erase(open);
+  }
+}
+
+}  // namespace cobnut::aof
