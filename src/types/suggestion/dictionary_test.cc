@@ -155,5 +155,32 @@ TEST_CASE("suggestions: a summary is exact for short prefixes and for equal scor
   CHECK(best_rank(4, 100, 9) < 12);
 }
 
+// A bound above the true rank would make a search open every subtree.
+TEST_CASE("suggestions: a summary is exact for long prefixes, also if scores go with lengths") {
+  std::mt19937 random(1);
+  for (int round = 0; round < 2000; round++) {
+    CAPTURE(round);
+    std::vector<Suggestion> all;
+    for (int i = 0; i < 30; i++) {
+      const auto length =
+          static_cast<uint16_t>(round % 4 == 0 ? 16 + i % 2 * 22 : 16 + random() % 60);
+      const auto by_length = static_cast<float>(length);
+      const float scores[] = {length == 16 ? 1.0F : 5.0F, by_length, -by_length,
+                              static_cast<float>(random() % 1000) - 100};
+      all.push_back({scores[round % 4], 0, 0, 0, length});
+    }
+    Summary summary = Summary::of(all[0]);
+    for (const Suggestion& each : all) summary.add(Summary::of(each));
+    for (size_t typed = 0; typed <= 20; typed++) {
+      float best = rank_of(all[0].score, all[0].length, typed);
+      for (const Suggestion& each : all)
+        best = std::max(best, rank_of(each.score, each.length, typed));
+      const bool must_be_exact = typed <= (round % 4 >= 2 ? 10 : 16);
+      REQUIRE(
+          (must_be_exact ? summary.best_rank(typed) == best : summary.best_rank(typed) >= best));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace cobnut::suggestion

@@ -50,18 +50,40 @@ inline float rank_of(double score, size_t length, size_t typed) {
   return static_cast<float>(score / std::sqrt(divisor));
 }
 
+// The suggestions that rank best among some, for each prefix from kTypedMin to `until` characters.
+// The ranks of two suggestions cross at most once as the prefix grows. So there are few of them.
+struct Leaders {
+  static constexpr size_t kTypedMin = 8, kCount = 3;
+
+  // A place that is not needed repeats the one before it.
+  std::array<float, kCount> scores = {};
+  std::array<uint16_t, kCount> lengths = {};
+  uint16_t until = 0;  // at most the shortest length. It is less if more leaders would be needed
+
+  static Leaders of(const Suggestion& one) {
+    return {{one.score, one.score, one.score}, {one.length, one.length, one.length}, one.length};
+  }
+  void add(const Leaders& other);
+  float best_rank(size_t typed) const;  // REQUIRES: kTypedMin <= typed <= until
+};
+
 // Summarizes some suggestions, so that a search can tell the best rank that any of them may have.
 // The best score alone is a poor bound if the high scores belong to long texts. So a summary has
-// the exact rank for each short prefix, where many suggestions match.
+// the exact rank for each short prefix, where many suggestions match, and Leaders for
+// longer ones.
 struct Summary {
-  static constexpr size_t kTypedMax = 7;  // characters
+  static constexpr size_t kTypedMax = Leaders::kTypedMin - 1;  // characters
 
   std::array<float, kTypedMax + 1> best_ranks = {};  // by the length of the prefix
   float best_score = 0;
   uint16_t shortest = 0, longest = 0;
+  Leaders leaders = {};
 
   static Summary of(const Suggestion& one) {
-    Summary summary{.best_score = one.score, .shortest = one.length, .longest = one.length};
+    Summary summary{.best_score = one.score,
+                    .shortest = one.length,
+                    .longest = one.length,
+                    .leaders = Leaders::of(one)};
     for (size_t typed = 0; typed <= kTypedMax; typed++)
       summary.best_ranks[typed] = rank_of(one.score, one.length, typed);
     return summary;
@@ -72,13 +94,15 @@ struct Summary {
     best_score = std::max(best_score, other.best_score);
     shortest = std::min(shortest, other.shortest);
     longest = std::max(longest, other.longest);
+    leaders.add(other.leaders);
   }
 
-  // For a longer prefix, it returns the lower of two upper bounds. The bound by score is exact if
+  // Beyond the leaders, it returns the lower of two upper bounds. The bound by score is exact if
   // all scores are equal. The other one scales the last exact rank by what the shortest text gains,
   // since no text gains more from further characters.
   float best_rank(size_t typed) const {
     if (typed <= kTypedMax) return best_ranks[typed];
+    if (typed <= leaders.until) return leaders.best_rank(typed);
     if (best_score <= 0) return rank_of(best_score, longest, typed);
     constexpr double kRoundUp = 1 + 0x1p-22;  // two units in the last place of a float
     const size_t length = std::max<size_t>(shortest, typed);

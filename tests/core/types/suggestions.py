@@ -1,6 +1,7 @@
 """The dictionaries of FT.SUGADD beside persistence, replicas, migrations, memory limits and older releases."""
 import fnmatch
 import random
+import time
 
 from tests.harness import Client, until
 from tests.harness.fixtures.maps import NO_MAPS, log_format
@@ -108,6 +109,24 @@ def test_suggestions_and_limits(fixture: ModuleFixture) -> None:
         FT.SUGADD k b 1 -> OOM*
         FT.SUGGET k a -> [a]
         FT.SUGDEL k a -> 1""")
+
+
+def test_long_prefixes_cost_little(fixture: ModuleFixture) -> None:
+    """from the eighth character on, FT.SUGGET costs about as much as before, also if scores go with lengths"""
+    node, draw = fixture.logged(), random.Random(1)
+    client = fixture.connect(node)
+    cpu_clock = ~node.pid << 3 | 2  # the kernel's clock for the processor time of this process
+
+    def cpu_ns(key: str, prefix: str) -> int:
+        before = time.clock_gettime_ns(cpu_clock)
+        run(client, [("FT.SUGGET", key, prefix)] * 100)
+        return time.clock_gettime_ns(cpu_clock) - before
+
+    for key, scores in (("two", {8: 1, 30: 5}), ("many", {length: length for length in range(8, 40)})):
+        run(client, [("FT.SUGADD", key, "product: " + draw.randbytes(20).hex()[:length], scores[length])
+                     for length in draw.choices(list(scores), k=10_000)])
+        short, *longer = (min(cpu_ns(key, "product: "[:typed]) for _ in range(3)) for typed in (7, 8, 9))
+        assert max(longer) < 4 * short, (key, short, longer)
 
 
 def test_suggestions_refused(fixture: ModuleFixture) -> None:
