@@ -168,8 +168,11 @@ void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
 // maps, so that this function makes only tail calls, and saves few registers.
 [[gnu::noinline, gnu::flatten]] void Keyspace::count_use(const Key& key, Found found, bool write) {
   if (has_maps_ || counts_uses(*found.entry)) return count_use_with_maps(key, found, write);
+  if (!write) {
+    stats_.hits.add(1);
+    if (parts_->eviction.ignores_reads(*found.entry)) return;
+  }
   const bool counts = parts_->entries.touch(found.entry);
-  if (!write) stats_.hits.add(1);
   if (counts) note_server_hit(found, key.position, write ? KeyEvent::kWritten : KeyEvent::kRead);
 }
 
@@ -195,6 +198,7 @@ void Keyspace::set_access_history(Found found, const AccessHistory& use) {
   uint8_t& byte = spot.line->eviction[spot.index];
   const Ages ages = parts_->eviction.ages();
   const bool has_age = (map_table().sets().own_hand & map_bit(found->map())) == 0;
+  parts_->sweeps.uncount_arrival(has_age ? kNoMap : found->map());
   if (map_table()[found->map()].max_idle_s > 0) {
     parts_->entries.begin_use(found.entry);  // M3
   } else if (counts_uses(*found.entry)) {
@@ -205,7 +209,7 @@ void Keyspace::set_access_history(Found found, const AccessHistory& use) {
   } else if (use.idle_seconds >= 0) {
     const auto seconds = static_cast<uint32_t>(std::min(use.idle_seconds, kIdleMax));
     parts_->entries.set_idle_seconds(found.entry, seconds);
-    if (has_age) byte = ages.after_idling(seconds, byte);
+    if (has_age) byte = parts_->eviction.entry_ages().first_byte(*found.entry, byte);
   }
 }
 

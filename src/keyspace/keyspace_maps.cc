@@ -42,8 +42,14 @@ void Keyspace::follow_maps() {
   parts_->groups.drop_needless();
   parts_->evictor.note_new_policies();
   const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;
-  parts_->entries.count_uses(of_server | sets.by_frequency,
-                             has_maps_ || eviction.counts_hits() || curves_ != nullptr,
+  MapSet ignoring_reads = eviction.settings().order == EvictionOrder::kLrm ? ~sets.all : 0;
+  for_maps(sets.all, [&](MapNumber map) {
+    if (map_table()[map].times_only_writes()) ignoring_reads |= map_bit(map);
+  });
+  eviction.ignore_reads(ignoring_reads);
+  const bool looks_at_each_use =
+      has_maps_ || eviction.counts_hits() || ignoring_reads != 0 || curves_ != nullptr;
+  parts_->entries.count_uses(of_server | sets.by_frequency, looks_at_each_use,
                              eviction.settings().frequency);
 }
 
@@ -59,6 +65,7 @@ void Keyspace::follow_maps() {
       MapCounters& stats = parts_->maps.own_stats(map);
       (is_hit ? stats.hits : stats.misses).add();
     }
+    if (parts_->eviction.ignores_reads(*found.entry)) return;
   }
   if (parts_->entries.touch(found.entry)) note_hit(found, key.position, event);
 }

@@ -24,7 +24,7 @@ struct KeyspaceParts {
   EntryStore entries;
   SegmentStore segments;
   Wheel wheel;
-  ShardSweeps sweeps;
+  ShardSweeps sweeps{entries};
   alignas(64) Eviction eviction{segments, entries, sweeps.all().clocks[kNoMap]};
   Defrag defrag{entries.pool(), segments};
   ValueDefrag value_defrag{entries, segments, defrag.counts()};

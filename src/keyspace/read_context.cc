@@ -113,6 +113,7 @@ const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key)
 // store, which does not wait until the other cores have given up the cache line.
 [[gnu::noinline]] void ReadContext::note_use(Keyspace& keyspace, Found found,
                                              Position position) const {
+  if (keyspace.parts_->eviction.ignores_reads(*found.entry)) return;
   Entry before, after;
   do {
     after = before = found->header();

@@ -5,15 +5,18 @@ namespace {
 
 constexpr size_t kFrequencyScale = 3;  // it follows those of the rankings
 
+// The oldest keys are equally cold, whenever their ages were last set back. Their times decide.
 constexpr auto kAgeScales = [] {
   std::array<Ages::Scale, kFrequencyScale + 1> scales{};
   for (uint32_t distance = 0; distance <= Ages::kMost; distance++) {
     const auto uses = static_cast<Uses>(~distance & usage::kUsesMask);
+    const uint32_t rounds = std::min(distance >> usage::kUsesBits, Ages::kOldestByRecency);
     for (size_t ranking = 0; ranking < kFrequencyScale; ranking++) {
-      scales[ranking][distance] = static_cast<uint16_t>(
-          usage::coldness(static_cast<Ranking>(ranking), distance >> usage::kUsesBits, uses));
+      const int64_t coldness = usage::coldness(static_cast<Ranking>(ranking), rounds, uses);
+      scales[ranking][distance] = coldness << Ages::kTimeBits;
     }
-    scales[kFrequencyScale][distance] = static_cast<uint16_t>(distance * usage::kColdnessPerRound);
+    const int64_t ticks = std::min(distance, Ages::kOldestByFrequency);
+    scales[kFrequencyScale][distance] = (ticks * usage::kColdnessPerRound) << Ages::kTimeBits;
   }
   return scales;
 }();

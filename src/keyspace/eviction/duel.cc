@@ -140,4 +140,11 @@ void Duel::pause() {
   keys_.store(0);
 }
 
+void Duel::start_over() {
+  if (!is_fitted() && !favours_probation()) return;
+  pause();
+  lead_.store(0);
+  favours_probation_.store(false);
+}
+
 }  // namespace cobnut

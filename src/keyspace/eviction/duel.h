@@ -56,6 +56,9 @@ class Duel {
   bool is_fitted() const { return keys_.load(std::memory_order_relaxed) != 0; }
   // Stops sampling until the next fit_sample(). Call it when the memory limit may have changed.
   void pause();
+  // Pauses, and returns to recency. Call it when the group has had room for a while. Its keys may
+  // then have fallen idle, and probation would keep them at the cost of new ones.
+  void start_over();
 
  private:
   static constexpr uint32_t kWays = 64, kSetsMax = 16;

@@ -12,9 +12,8 @@
 namespace cobnut {
 namespace {
 
-// By recency, the hand keeps older keys at this age, and forgets their uses. It is back after three
-// periods (R3), and each of them may have a further tick for a rest.
-constexpr uint32_t kRecencyAgeMax = usage::kRounds - 7;
+// By recency, the hand keeps older keys at this age, and forgets their uses.
+constexpr uint32_t kRecencyAgeMax = Ages::kOldestByRecency;
 
 bool is_near_wrap(const Ages& ages, uint32_t distance) {
   return distance >> usage::kUsesBits > kRecencyAgeMax && ages.favour() == Favour::kRecency;
@@ -31,6 +30,8 @@ bool is_near_wrap(const Ages& ages, uint32_t distance) {
 }  // namespace
 
 void Eviction::set(const EvictionSettings& settings) {
+  // A review under volatile-* leaves out the keys without a TTL.
+  if (settings.only_expiring != settings_.only_expiring) clock_->ask_for_review();
   settings_ = settings;
   const EvictionOrder order = settings.order;
   const bool counted_hits = counts_hits_;
@@ -42,8 +43,10 @@ void Eviction::set(const EvictionSettings& settings) {
     ageless_ = 0;
   } else if (!counted_hits || favour != favour_) {
     ageless_ = segments_.lines();
-    level_ = static_cast<int32_t>(by_recency ? Ages::kIdleTicksMax : Ages::kOfNewKey) * kTick *
-             kLevelSteps;
+    lacks_ages_ = true;
+    clock_->start(entries_.clock_s());
+    level_ =
+        static_cast<int32_t>(by_recency ? kRecencyAgeMax : Ages::kOfNewKey) * kTick * kLevelSteps;
   }
   is_line_aged_ = many_are_sticky_ = false;
   favour_ = favour;
@@ -113,15 +116,32 @@ uint32_t Eviction::pass_warm_lines(Segment* segment, const LineFilter& filter, u
   return passed;
 }
 
+// Begins a review if the clock has asked for one (R6).
+void Eviction::follow_reviews() {
+  const uint32_t reviews = clock_->reviews();
+  if (reviews == reviews_ || !counts_hits_) return;
+  reviews_ = reviews;
+  if (ageless_ == 0) lacks_ages_ = false;
+  ageless_ = segments_.lines();
+  is_line_aged_ = false;
+}
+
 uint8_t Eviction::byte_from_entry(const Entry& entry, uint8_t byte) const {
-  return entries_.counts_uses(entry) ? ages().of_frequency(entries_.frequency(entry), byte)
-                                     : ages().after_idling(entries_.idle_seconds(entry), byte);
+  return lacks_ages_ ? entry_ages().first_byte(entry, byte)
+                     : entry_ages().reviewed_byte(entry, byte);
+}
+
+int64_t Eviction::coldness_of(const Ages::Scale& scale, const Entry& entry, uint8_t byte) const {
+  const EntryAges exact = entry_ages();
+  const int64_t by_time = exact.needs_time(byte) ? exact.coldness_by_time(entry, byte) : 0;
+  return scale[ages().distance(byte)] + by_time;
 }
 
 void Eviction::age_line(Line* line) {
   if (std::exchange(is_line_aged_, true)) return;
-  for_bits(line->present(), [&](uint32_t i) { prefetch(entries_.at(line->handles[i])); });
-  for_bits(line->present(), [&](uint32_t i) {
+  const uint32_t keys = needs_ttl() && !lacks_ages_ ? expiring_keys(*line) : line->present();
+  for_bits(keys, [&](uint32_t i) { prefetch(entries_.at(line->handles[i])); });
+  for_bits(keys, [&](uint32_t i) {
     const Entry& entry = *entries_.at(line->handles[i]);
     if (passed_over_ & map_bit(entry.map())) return;
     line->eviction[i] = byte_from_entry(entry, line->eviction[i]);
@@ -164,8 +184,8 @@ bool Eviction::add_ranks_of_line(RankSample& sample, const Line& line) {
   const uint32_t among = candidates(line, {});
   for_bits(reads_entries() ? among : may_go(line, among), [&](uint32_t i) {
     const Entry& entry = *entries_.at(line.handles[i]);
-    const uint8_t byte = ageless_ > 0 ? byte_from_entry(entry, 0) : line.eviction[i];
-    int64_t coldness = counts_hits_ ? scale[now.distance(byte)] : 0;
+    const uint8_t byte = ageless_ > 0 ? byte_from_entry(entry, line.eviction[i]) : line.eviction[i];
+    int64_t coldness = counts_hits_ ? coldness_of(scale, entry, byte) : 0;
     if (settings_.order == EvictionOrder::kTtl) coldness = coldness_by_deadline(entry.expiry_ms());
     sample.add(coldness, line.tags[i]);
   });
@@ -176,6 +196,7 @@ bool Eviction::add_ranks_of_line(RankSample& sample, const Line& line) {
 // its lines in order is much faster.
 void Eviction::add_ranks(RankSample& sample, uint64_t keys) {
   constexpr uint64_t kSparseLinesPerKey = 16;
+  follow_reviews();
   if (!needs_ttl() || keys * kSparseLinesPerKey > segments_.lines()) {
     return for_scattered_lines(segments_, [&](const Segment& segment, const Line& line) {
       return may_have_candidates(segment) ? add_ranks_of_line(sample, line) : sample.spend(1);
@@ -190,6 +211,7 @@ void Eviction::add_ranks(RankSample& sample, uint64_t keys) {
 }
 
 Eviction::Search Eviction::next(Walk& walk, Victim* victim, std::span<const Spot> except) {
+  follow_reviews();
   const uint64_t round = segments_.lines();
   const uint64_t lines_max =
       std::min(round, walk.lines_max - std::min(walk.lines_max, walk.passed));
@@ -264,11 +286,23 @@ bool Eviction::choose_at_bar(const Bar& bar, Segment* segment, Line* line, uint3
   } else {
     const Ages now = ages();
     const Ages::Scale& scale = now.scale(bar.ranking);
+    const int64_t by_time = bar.coldness() & Ages::kTimeMask;
     uint32_t farthest = 0;
     for_bits(among, [&](uint32_t i) {
       const uint32_t distance = now.distance(line->eviction[i]);
       farthest = std::max(farthest, distance);
-      offer(i, scale[distance]);
+      int64_t coldness = scale[distance];
+      if (by_time != 0 && coldness + by_time >= bar.coldness()) {
+        const Entry& entry = *entries_.at(line->handles[i]);
+        const int64_t own_time = entry_ages().coldness_by_time(entry, line->eviction[i]);
+        // A tick lifts a whole generation above the bar, until the next survey. The time holds.
+        const bool is_ordered_by_time =
+            bar.ranking == Ranking::kRecency &&
+            (settings_.order == EvictionOrder::kLru || ignores_reads(entry));
+        if (own_time < by_time && is_ordered_by_time) return;
+        coldness += own_time;
+      }
+      offer(i, coldness);
     });
     if (is_near_wrap(now, farthest)) cap_ages(now, line, among);
   }
@@ -282,22 +316,17 @@ bool Eviction::choose_by_age(Ranking ranking, Segment* segment, Line* line, uint
                              Best* best) {
   const Ages now = ages();
   const Ages::Scale& scale = now.scale(ranking);
-  constexpr uint32_t kIndexMax = 15;
-  static_assert(kLineSlots <= kIndexMax + 1);
-  uint32_t coldest = 0;  // its coldness . its inverted index, so that the first of equals wins
   uint32_t farthest = 0;
   for_bits(among, [&](uint32_t i) {
-    const uint32_t distance = now.distance(line->eviction[i]);
-    farthest = std::max(farthest, distance);
-    coldest = std::max(coldest, scale[distance] * (kIndexMax + 1) + (kIndexMax - i));
+    farthest = std::max(farthest, now.distance(line->eviction[i]));
+    const int64_t coldness = coldness_of(scale, *entries_.at(line->handles[i]), line->eviction[i]);
+    if (best->victim.segment != nullptr && coldness <= best->rank) return;
+    best->victim = {segment, {line, i}};
+    best->rank = coldness;
   });
   if (is_near_wrap(now, farthest)) cap_ages(now, line, among);
-  const int64_t coldness = coldest / (kIndexMax + 1);
-  if (best->victim.segment == nullptr || coldness > best->rank) {
-    best->victim = {segment, {line, ~coldest & kIndexMax}};
-    best->rank = coldness;
-  }
-  if (best->rank * kLevelSteps >= level_ || ++best->looks == kLinesWithKeysMax) {
+  if ((best->rank >> Ages::kTimeBits) * kLevelSteps >= level_ ||
+      ++best->looks == kLinesWithKeysMax) {
     level_ += kTick;
     best->stays = true;
     return true;

@@ -11,24 +11,25 @@
 //   *-random     all keys are equally old, so the tie decides
 //   volatile-ttl the deadline stands for the age
 //
-// Ages tick only while keys are evicted. They also tick once when eviction resumes after a pause.
-// So the keys that were stored during the pause are older than those stored now.
+// Keys of one age may have idled for very different times, above all after a time without eviction.
+// Then the survey puts a time of last use into the bar, and the hand reads the entries of the keys
+// that have the bar's age (entry_ages.h).
 //
 // Ages are maintained only while the policy uses them, and LRU ages do not convert to LFU ages. So
 // after a change of maxmemory or the policy, the hand's first round computes each age from the
-// key's entry.
+// key's entry. After a time with room, that round only reviews the ages (R6).
 //
 // The hand skips the keys of maps that have a hand of their own (map_hand.h).
 //
 // Owner: the thread that holds the shard.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <span>
 
 #include "keyspace/eviction/ages.h"
 #include "keyspace/eviction/bar.h"
+#include "keyspace/eviction/entry_ages.h"
 #include "keyspace/eviction/frequency.h"
 #include "keyspace/table/segment_store.h"
 #include "keyspace/values/entry_store.h"
@@ -52,9 +53,9 @@ struct EvictionSettings {
 
 class Eviction {
  public:
-  Eviction(SegmentStore& segments, const EntryStore& entries, const std::atomic<uint32_t>& clock)
+  Eviction(SegmentStore& segments, const EntryStore& entries, AgeClock& clock)
       : clock_(&clock), segments_(segments), entries_(entries) {}
-  void set_clock(const std::atomic<uint32_t>& clock) { clock_ = &clock; }
+  void set_clock(AgeClock& clock) { clock_ = &clock; }
 
   const EvictionSettings& settings() const { return settings_; }
   void set(const EvictionSettings& settings);
@@ -63,7 +64,13 @@ class Eviction {
   // kept here because each hit needs it.
   Duel* duel() const { return duel_; }
   void set_duel(Duel* duel) { duel_ = duel; }
-  Ages ages() const { return {favour_, clock_->load(std::memory_order_relaxed)}; }
+  Ages ages() const { return {favour_, clock_->now()}; }
+  EntryAges entry_ages() const { return {ages(), *clock_, entries_}; }
+  // Returns true if a read leaves the entry's time as it is (MapPolicy::times_only_writes()).
+  bool ignores_reads(const Entry& entry) const {
+    return ignoring_reads_ != 0 && (ignoring_reads_ & map_bit(entry.map())) != 0;
+  }
+  void ignore_reads(MapSet maps) { ignoring_reads_ = maps; }
   // Returns true if the caller must report each use of a key to hit().
   bool counts_hits() const { return counts_hits_; }
   void hit(Spot spot, bool write) const;
@@ -130,18 +137,21 @@ class Eviction {
   bool may_have_candidates(const Segment& segment) const;
   uint32_t candidates(const Line& line, std::span<const Spot> except);
   uint32_t may_go(const Line& line, uint32_t among);
+  void follow_reviews();
   uint8_t byte_from_entry(const Entry& entry, uint8_t byte) const;
+  int64_t coldness_of(const Ages::Scale& scale, const Entry& entry, uint8_t byte) const;
   void age_line(Line* line);
   bool choose(const Bar& bar, Segment* segment, Line* line, uint32_t among, Best* best);
   bool choose_at_bar(const Bar& bar, Segment* segment, Line* line, uint32_t among, Best* best);
   bool choose_by_age(Ranking ranking, Segment* segment, Line* line, uint32_t among, Best* best);
   bool choose_by_deadline(Segment* segment, Line* line, uint32_t among, Best* best);
 
-  const std::atomic<uint32_t>* clock_;
+  AgeClock* clock_;
   Duel* duel_ = nullptr;
   EvictionSettings settings_;
   Favour favour_ = Favour::kFrequency;
   bool counts_hits_ = false;
+  MapSet ignoring_reads_ = 0;
   MapSet passed_over_ = 0;
   SegmentStore& segments_;
   const EntryStore& entries_;
@@ -155,6 +165,8 @@ class Eviction {
   bool many_are_sticky_ = false;  // read_entries() was called, and still applies.
   bool has_met_sticky_ = false;   // may_go() has ruled out a key since the last victim.
   bool is_line_aged_ = true;      // The keys in the hand's current line have their ages.
+  bool lacks_ages_ = false;       // The round of `ageless_` computes ages, and is no review.
+  uint32_t reviews_ = 0;          // Value of AgeClock::reviews() when the last review began.
   // Follows the coldness of the recent victims that were chosen without a bar.
   int32_t level_ = Ages::kOfNewKey * kTick * kLevelSteps;
 };

@@ -131,6 +131,7 @@ TEST_CASE("keys that are read stay, whatever the table does meanwhile") {
     Store store(order);
     constexpr int kRead = 500, kKeys = 5000;
     for (int i = 0; i < kKeys; i++) store.set(name(i));
+    for (int i = 0; i < kRead; i++) store.get(name(i));  // else they are the oldest keys
     for (int i = 0; i < 10 * kKeys; i++) {
       store.get(name(i % kRead));
       store.set(name(kKeys + i));  // the table grows and moves keys
@@ -138,7 +139,7 @@ TEST_CASE("keys that are read stay, whatever the table does meanwhile") {
     }
     int left = 0;
     for (int i = 0; i < kRead; i++) left += store.has(name(i));
-    CHECK(left > kRead * 9 / 10);  // before the first round of reads all are equal
+    CHECK(left > kRead * 9 / 10);
     CHECK(store.keyspace.stats().evicted.get() == store.evictions.keys.size());
   }
 }

@@ -185,6 +185,7 @@ MapHand::Search Evictor::search_in(Group group, Ranking ranking, bool is_at_bar)
           .candidates = group.demotes ? parts_.maps.weight(map).tierable
                                       : parts_.maps.stats(map).candidates.get(),
           .tick = sweeps_.tick_of(map),
+          .clock = sweeps_.clock_of(map),
           .bar = bar,
           .demotes = group.demotes};
 }

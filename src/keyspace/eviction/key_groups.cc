@@ -42,7 +42,13 @@ void KeyGroups::note_new_key(int db, Position position, Found found, size_t byte
                                     : probation->push(db, position, bytes);
     parts_.sweeps.count_new_key(ring_group(group));
   }
-  if (Duel* const duel = duel_of(group)) duel->note(KeyEvent::kInserted, position);
+  const bool has_room =
+      (group != kNoMap || parts_.eviction.counts_hits()) &&
+      parts_.sweeps.count_arrival(group, keys_at_most(group), keyspace_.clock_ms());
+  if (Duel* const duel = duel_of(group)) {
+    if (has_room) duel->start_over();
+    duel->note(KeyEvent::kInserted, position);
+  }
 }
 
 // A deleted or expired key leaves a ghost too, so a popular key that is refreshed stays settled.

@@ -29,8 +29,10 @@ class LineFilter {
   // For a policy that ranks keys by their age. Every key whose distance (ages.h) is at least
   // `always_from` gets through too.
   static LineFilter by_age(const Bar& bar, const Ages& ages, uint32_t always_from) {
-    const auto coldness = static_cast<uint32_t>(std::clamp<int64_t>(bar.coldness(), 0, UINT16_MAX));
+    const auto coldness = static_cast<uint32_t>(
+        std::clamp<int64_t>(bar.coldness() >> Ages::kTimeBits, 0, UINT16_MAX));
     LineFilter filter = by_tag(bar);
+    if ((bar.coldness() & Ages::kTimeMask) != 0) filter.least_tie_ = 0;  // times come before tags
     filter.youngest_ = ages.youngest(0);
     filter.tied_from_ = at_most(ages.least_distance(bar.ranking, coldness), always_from);
     filter.colder_from_ = at_most(ages.least_distance(bar.ranking, coldness + 1), always_from);

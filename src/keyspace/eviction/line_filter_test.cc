@@ -26,21 +26,24 @@ TEST_CASE("the filter of a line drops no key that is at the bar") {
                     static_cast<uint32_t>(random()));
     Bar bar{.ranking = static_cast<Ranking>(round % 3), .salt = static_cast<uint8_t>(random())};
     const Ages::Scale& scale = ages.scale(bar.ranking);
-    bar.least_rank = bar.rank(scale[random() % scale.size()], static_cast<uint8_t>(random()));
+    const int64_t coldness = scale[random() % scale.size()];
+    const bool has_time = round % 5 == 0;  // then a key of that age may have an earlier time
+    bar.least_rank = bar.rank(coldness + (has_time ? 1 : 0), static_cast<uint8_t>(random()));
     const auto always_from = static_cast<uint32_t>(64 + random() % 128);
     const Line line = line_by_chance(random);
 
     uint32_t at_bar = 0, always = 0;
     for_bits(line.present(), [&](uint32_t i) {
       const uint32_t distance = ages.distance(line.eviction[i]);
-      at_bar |= uint32_t{bar.rank(scale[distance], line.tags[i]) >= bar.least_rank} << i;
+      const int64_t most = scale[distance] + (has_time ? Ages::kTimeMask : 0);
+      at_bar |= uint32_t{bar.rank(most, line.tags[i]) >= bar.least_rank} << i;
       always |= uint32_t{distance >= always_from} << i;
     });
     const uint32_t cold =
         LineFilter::by_age(bar, ages, always_from).cold_slots(line) & line.present();
     REQUIRE(((at_bar | always) & ~cold) == 0);
     const bool is_exact = ages.favour() == Favour::kFrequency || bar.ranking == Ranking::kRecency;
-    if (is_exact) REQUIRE(cold == (at_bar | always));
+    if (is_exact && coldness < scale.back()) REQUIRE(cold == (at_bar | always));
   }
 }
 

@@ -53,9 +53,10 @@ struct CacheOnProbation : MapFixture {
     policies[group].duel = duel;
     keyspace.evictor().set({EvictionOrder::kLru, only_expiring, true, {}});
     keyspace.set_maps(std::make_shared<const MapTable>(policies));
+    flood(kRoom);
     play_scan(*duel, kRoom);
+    flood(kRoom);
     REQUIRE(duel->favours_probation());
-    flood(2 * kRoom);
   }
   bool evict(std::span<const Position> spared = {}) {
     EvictResult result = EvictResult::kNotYet;
@@ -233,6 +234,17 @@ TEST_CASE("probation: items of swapped and flushed databases are passed over") {
     while (cache.evict()) {
     }
     CHECK(cache.keyspace.stats().keys.get() == 0);
+  }
+}
+
+TEST_CASE("probation: recency returns after a time with room") {
+  for (const MapNumber group : kBothGroups) {
+    CacheOnProbation cache(group);
+    cache.pass(1000);
+    cache.fill("session", 400);
+    CHECK(!cache.duel->favours_probation());
+    cache.flood(400);
+    CHECK(cache.read("session", 400) > 380);
   }
 }
 

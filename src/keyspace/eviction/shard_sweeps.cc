@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "keyspace/values/entry_store.h"
+
 namespace cobnut {
 
 uint64_t ShardSweeps::lines_to_sweep(Group group, uint64_t lines) {
@@ -35,16 +37,35 @@ void ShardSweeps::count_victim(Group group, bool is_of_hand, uint64_t keys,
   Sweep& sweep = of(group);
   if (is_of_hand) own.unreported_of_hand++;
   if (++own.unreported_victims < sweep.batch()) return;
+  clock_of(group.map).note_victims();
   const bool has_period_ended =
       sweep.add_victims(std::exchange(own.unreported_victims, uint8_t{0}),
                         std::exchange(own.unreported_of_hand, uint8_t{0}), keys);
   if (!has_period_ended || sweep.period() % periods_per_tick != 0) return;
-  all_->clocks[group.map].fetch_add(1, kRelaxed);
+  clock_of(group.map).tick(entries_.clock_s());
   sweep.note_tick();
 }
 
 void ShardSweeps::end_rest(Group group, int64_t clock_ms, uint32_t rests_per_tick) {
-  if (of(group).end_rest(clock_ms, rests_per_tick)) all_->clocks[group.map].fetch_add(1, kRelaxed);
+  of(group).end_rest(clock_of(group.map), clock_ms, rests_per_tick);
+}
+
+// Large shards together hold back at most an eighth of the keys that make a tick.
+bool ShardSweeps::count_arrival(MapNumber group, uint64_t keys, int64_t clock_ms) {
+  constexpr uint32_t kBatchLeast = 4, kKeysPerHeldBack = 64;
+  SweepPace& own = own_pace({group});
+  own.arrivals++;
+  if (own.arrivals < kBatchLeast + keys / kKeysPerHeldBack) return false;
+  const auto growth = static_cast<int64_t>(keys - std::exchange(own.keys_told, keys));
+  if (!clock_of(group).add_new_keys(std::exchange(own.arrivals, 0), growth, clock_ms)) return false;
+  of({group, false}).ask_for_survey();
+  of({group, true}).ask_for_survey();
+  return true;
+}
+
+void ShardSweeps::uncount_arrival(MapNumber group) {
+  SweepPace& own = own_pace({group});
+  if (own.arrivals > 0) own.arrivals--;
 }
 
 void ShardSweeps::count_new_key(Group group) {

@@ -14,6 +14,8 @@
 
 namespace cobnut {
 
+class EntryStore;
+
 // The progress of one shard's hand in one group.
 struct SweepPace {
   std::atomic<uint32_t> swept_in_epoch{0};
@@ -23,16 +25,21 @@ struct SweepPace {
   uint64_t group_new_keys = 0;  // Value of Sweep::new_keys() when `new_keys` was 0.
   uint32_t epoch = 0;           // The epoch that `lines_of_epoch` counts for.
   uint32_t new_keys = 0;
+  uint32_t arrivals = 0;   // New keys that the group's clock has not been told of.
+  uint64_t keys_told = 0;  // The shard's size as that clock knows it.
   uint8_t unreported_victims = 0, unreported_of_hand = 0, unreported_new_keys = 0;
 };
 
 class ShardSweeps {
  public:
+  explicit ShardSweeps(const EntryStore& entries) : entries_(entries) {}
+
   // Replaces this keyspace's own sweeps by those of `other`. REQUIRES: it has no key yet.
   void join(const ShardSweeps& other) { all_ = other.all_; }
   Sweeps& all() const { return *all_; }
   Sweep& of(Group group) const { return all_->of_groups[group.index()]; }
-  uint32_t tick_of(MapNumber map) const { return all_->clocks[map].load(kRelaxed); }
+  AgeClock& clock_of(MapNumber map) const { return all_->clocks[map]; }
+  uint32_t tick_of(MapNumber map) const { return clock_of(map).now(); }
 
   // -- The pace of the hand (R3). `lines` is the number of lines in the whole shard.
   // Returns true if the hand has passed all keys in this epoch, so that none is left at the bar.
@@ -51,6 +58,11 @@ class ShardSweeps {
   // -- The clock of the ages (R1). `keys` is a lower bound for the size of the group.
   void count_victim(Group group, bool is_of_hand, uint64_t keys, uint32_t periods_per_tick = 1);
   void end_rest(Group group, int64_t clock_ms, uint32_t rests_per_tick);
+  // Counts a new key, beside which the shard has `keys` of the group. Returns true if the clock has
+  // ticked, which means that the group has had room for a while.
+  bool count_arrival(MapNumber group, uint64_t keys, int64_t clock_ms);
+  // Takes that back for a key that has brought its own past. So a load makes no key older.
+  void uncount_arrival(MapNumber group);
 
   // -- Probation (R4)
   void count_new_key(Group group);
@@ -73,6 +85,7 @@ class ShardSweeps {
     return group.map == kNoMap ? of_server_ : of_maps_.write()[group.index()];
   }
 
+  const EntryStore& entries_;  // Has the shard's time.
   std::shared_ptr<Sweeps> all_ = std::make_shared<Sweeps>();
   SweepPace of_server_;
   Lazy<std::array<SweepPace, Group::kCount>> of_maps_;

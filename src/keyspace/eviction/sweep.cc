@@ -40,14 +40,18 @@ bool Sweep::add_victims(uint32_t victims, uint32_t of_hands, uint64_t keys_least
   return true;
 }
 
-bool Sweep::end_rest(int64_t clock_ms, uint32_t rests_per_tick) {
+void Sweep::end_rest(AgeClock& clock, int64_t clock_ms, uint32_t rests_per_tick) {
   int64_t before_ms = needed_ms_.load(kRelaxed);
   if (clock_ms <= before_ms || !needed_ms_.compare_exchange_strong(before_ms, clock_ms, kRelaxed))
-    return false;
-  if (clock_ms - before_ms <= kRestMs || rests_.load(kRelaxed) >= rests_per_tick) return false;
-  rests_.fetch_add(1, kRelaxed);
-  ask_for_survey();
-  return true;
+    return;
+  const int64_t rest_ms = clock_ms - before_ms;
+  const bool ticks = rest_ms > kRestMs && rests_.load(kRelaxed) < rests_per_tick;
+  if (ticks) {
+    rests_.fetch_add(1, kRelaxed);
+    clock.tick(clock_ms / 1000);
+  }
+  if (rest_ms > kLongRestMs) clock.ask_for_review();
+  if (ticks || rest_ms > kLongRestMs) ask_for_survey();
 }
 
 }  // namespace cobnut

@@ -3,7 +3,7 @@
 // the choice of a shard.
 //
 //   R1  The rank of a key does not depend on its shard. Ages tick by one clock for the server, and
-//       by one for each map. It follows the victims of all hands.
+//       by one for each map. It follows the victims of all hands, or else the new keys.
 //   R2  A hand takes only keys at the bar, which a sample of all shards has set. So no shard gives
 //       a warm key because it is written or full.
 //   R3  A hand that has passed all keys in an epoch rests until the next one. A hand that has not
@@ -13,9 +13,12 @@
 //       lasts equally long everywhere.
 //   R5  All of this is only a hint. If no key is found at a bar, each shard chooses alone, and only
 //       that search can refuse a write.
+//   R6  After a time with room, no age is trusted before the key's entry has confirmed it. The
+//       server's hand reviews all ages in its next round, and a map's hand always reads the entry.
+//       So an age that has wrapped around keeps no idle key.
 //
 // Any thread may use this state. Nothing blocks, and the stores of two threads may interleave. It
-// takes 12 KiB for each server.
+// takes 24 KiB for each server.
 #pragma once
 
 #include <algorithm>
@@ -24,6 +27,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "keyspace/eviction/age_clock.h"
 #include "keyspace/eviction/bar.h"
 #include "keyspace/values/entry.h"
 
@@ -67,12 +71,12 @@ class alignas(64) Sweep {
   // Counts victims, and returns true if that ends a period. `of_hands` of them were chosen by a
   // hand. `keys_least` is a lower bound for the group's size, in case no survey has counted it.
   bool add_victims(uint32_t victims, uint32_t of_hands, uint64_t keys_least);
-  // Notes that a victim is needed now. Returns true if the caller must tick the clock, because
-  // none was needed for kRestMs. That happens at most `rests_per_tick` times between two regular
-  // ticks.
-  bool end_rest(int64_t clock_ms, uint32_t rests_per_tick);
+  // Notes that a victim is needed now. If none was needed for kRestMs, `clock` ticks, at most
+  // `rests_per_tick` times between two regular ticks. After kLongRestMs, the counts of LFU may have
+  // decayed, so the ages are reviewed.
+  void end_rest(AgeClock& clock, int64_t clock_ms, uint32_t rests_per_tick);
   void note_tick() { rests_.store(0, kRelaxed); }
-  static constexpr int64_t kRestMs = 10'000;
+  static constexpr int64_t kRestMs = 10'000, kLongRestMs = 60'000;
 
   void add_new_keys(uint32_t keys) { new_keys_.fetch_add(keys, kRelaxed); }
   // Counts only while probation wins.
@@ -105,7 +109,7 @@ class alignas(64) Sweep {
 struct Sweeps {
   std::array<Sweep, Group::kCount> of_groups;
   // The clock of each map's ages. Each hit reads one (R1).
-  std::array<std::atomic<uint32_t>, kMapNumbers> clocks{};
+  std::array<AgeClock, kMapNumbers> clocks;
   // These copy the fields of MapTable::Sets, for threads that hold no shard.
   std::atomic<MapSet> own_hand{0}, evicted_first{0}, evicted_last{0};
 

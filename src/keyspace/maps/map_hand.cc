@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "keyspace/eviction/entry_ages.h"
 #include "keyspace/eviction/scattered_lines.h"
 #include "keyspace/table/table.h"
 
@@ -57,19 +58,19 @@ uint32_t idle_ticks(uint32_t tick, uint8_t& byte) {
 // The time of the last use stands for the idle time, so that a bar holds while time passes.
 int64_t coldness_of(const MapHand::Search& search, const Entry& entry, uint8_t& byte) {
   constexpr int64_t kTicks = usage::kRounds;
-  const uint32_t ticks = idle_ticks(search.tick, byte);
+  const int64_t used_s = last_use_s(search.entries, entry);
+  const uint32_t ticks = search.clock.ticks_since(used_s, idle_ticks(search.tick, byte));  // R6
   if (search.bar.ranking != Ranking::kRecency)
     return usage::coldness(search.bar.ranking, ticks, usage::uses(byte));
   // Under LFU an entry knows its last use only to the minute.
   const bool goes_by_idling = search.demotes && search.policy.order != EvictionOrder::kLfu;
   switch (goes_by_idling ? EvictionOrder::kLru : search.policy.order) {
     case EvictionOrder::kLru:
-      return (int64_t{search.entries.idle_seconds(entry)} - search.entries.clock_s()) * kTicks +
-             ticks;
+      return ticks - used_s * kTicks;
     case EvictionOrder::kLfu:
       return ticks - search.entries.frequency(entry) * kTicks;
     case EvictionOrder::kLrm:
-      return ticks;
+      return search.policy.times_only_writes() ? ticks - used_s * kTicks : ticks;
     case EvictionOrder::kTtl:
       return coldness_by_deadline(entry.expiry_ms());
     default:

@@ -49,6 +49,7 @@ class MapHand {
     const MapPolicy& policy;
     uint64_t candidates;  // number of the map's keys in this shard that may be chosen
     uint32_t tick;
+    const AgeClock& clock;
     Bar bar;  // the search uses only the bar's ranking and salt
     // If set, the search looks for values to move to the SSD, whatever the eviction policy is.
     bool demotes = false;

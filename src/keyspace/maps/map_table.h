@@ -49,6 +49,10 @@ struct MapPolicy {
   bool is_limited() const { return max_keys > 0 || max_bytes > 0; }
   bool has_own_hand() const { return is_limited() || names_eviction || is_tiered; }
   bool evicts() const { return order != EvictionOrder::kNone; }
+  // Under LRM an entry has the time of its last write, unless max-idle or the tier needs its reads.
+  bool times_only_writes() const {
+    return order == EvictionOrder::kLrm && max_idle_s == 0 && !is_tiered;
+  }
 };
 using MapPolicies = std::array<MapPolicy, kMapNumbers>;
 

@@ -1,5 +1,7 @@
 #include "persist/snapshot/dump_file.h"
 
+#include <algorithm>
+
 #include "base/log.h"
 #include "command_api/changes/record_content.h"
 #include "executor/replay.h"
@@ -123,12 +125,16 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
 
 }  // namespace
 
-// Redis writes how keys are used for these policies only.
+// As in Redis, a dump says how keys are used only if a policy goes by that.
 rdb::FileForm dump_form(const Options& options) {
   const std::string& policy = options.maxmemory_policy;
+  const auto goes_by_uses = [](const MapDefinition& map) {
+    return map.tier || map.eviction == MapEviction::kLru || map.eviction == MapEviction::kLfu;
+  };
   return {.compressed = options.rdbcompression,
           .summed = options.rdbchecksum,
-          .uses = policy.ends_with("lru") || policy.ends_with("lfu")};
+          .uses = policy.ends_with("lru") || policy.ends_with("lfu") || policy.ends_with("lrm") ||
+                  std::ranges::any_of(options.maps, goes_by_uses)};
 }
 
 std::string dump_path(const Options& options) {

@@ -5,7 +5,7 @@ from tests.harness import HOST, Client, Fixture, Runner, Server, Suite, until
 from tests.harness.marks import smoke
 from tests.harness.runner import named
 
-from . import uneven
+from . import after_room, uneven
 
 CACHE = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru", "--save", "", "--threads", 1]
 CLIENTS, ROUNDS, VALUE = 16, 200, "v" * 4000
@@ -93,7 +93,7 @@ def near_cache(fixture: Fixture) -> None:
         assert cached.difference(*messages_until(subscriber, [b"last"])) == kept
 
 
-SUITE = Suite(__doc__, named([replica, restart, notifications, near_cache, *uneven.SCENARIOS]),
+SUITE = Suite(__doc__, named([replica, restart, notifications, near_cache, *uneven.SCENARIOS, *after_room.SCENARIOS]),
               sanitizers=("asan", "tsan"))
 
 
