@@ -29,7 +29,7 @@ struct QueueLimits {
 // The limit for old values while a snapshot writes one key of this size. Clients may change all of
 // a huge key meanwhile, as they do with a queue, and a snapshot shall add only a small share of it.
 constexpr uint64_t values_limit_beside(uint64_t key_bytes) {
-  constexpr uint64_t kFixedBytes = 12 << 20, kHugeKeyBytes = 32 << 20;
+  constexpr uint64_t kFixedBytes = 4 << 20, kHugeKeyBytes = 32 << 20;
   return key_bytes < kHugeKeyBytes ? UINT64_MAX : kFixedBytes + key_bytes / 10;
 }
 

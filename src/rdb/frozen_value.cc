@@ -116,15 +116,16 @@ uint32_t& FrozenValue::slot_of_block(const char* block) {
 // ---- slices
 
 // Y7
-FrozenValue::SliceLimit FrozenValue::begin_slice(size_t bytes, int64_t deadline_us) {
-  constexpr size_t kBytesPerChangedByte = 4, kUsualSlicesMax = 16;
+FrozenValue::SliceLimit FrozenValue::begin_slice(size_t bytes, size_t bytes_max,
+                                                 int64_t deadline_us) {
+  constexpr size_t kBytesPerChangedByte = 4;
   const size_t owed = kBytesPerChangedByte * std::exchange(changed_bytes_, 0);
-  return {std::min(owed, kUsualSlicesMax * bytes), bytes, deadline_us};
+  return {std::min(owed, bytes_max), bytes, deadline_us};
 }
 
 // Suggestions may stand in any order after the first piece, which has the head.
 bool FrozenValue::write_slice(Writer& out, size_t bytes, int64_t deadline_us) {
-  SliceLimit limit = begin_slice(bytes, deadline_us);
+  SliceLimit limit = begin_slice(bytes, 4 * bytes, deadline_us);
   out.needs_version(outline_.version());
   do {
     if (is_measuring()) {
@@ -140,7 +141,7 @@ bool FrozenValue::write_slice(Writer& out, size_t bytes, int64_t deadline_us) {
 
 bool FrozenValue::write_pieces(size_t bytes, int64_t deadline_us, const TakePieces& take) {
   changed_bytes_ = std::max(changed_bytes_, copied_bytes());
-  SliceLimit limit = begin_slice(bytes, deadline_us);
+  SliceLimit limit = begin_slice(bytes, 16 * bytes, deadline_us);
   Writer run(LongTexts::kPlain);
   uint32_t first = 0, count = 0;
   const auto end_run = [&] {

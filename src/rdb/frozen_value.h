@@ -54,11 +54,12 @@ class FrozenValue final : private BlockObserver {
   FrozenValue& operator=(const FrozenValue&) = delete;
 
   // Appends the next slice. It ends after about `bytes`, or at the monotonic `deadline_us`, but not
-  // before it has dealt with one piece. Y7 may extend it to 16 times `bytes`. False: that was the
+  // before it has dealt with one piece. Y7 may extend it to 4 times `bytes`. False: that was the
   // last slice.
   bool write_slice(Writer& out, size_t bytes, int64_t deadline_us);
   // The same for a reader that sorts the pieces. Copies go first, so they never pile up. `take`
-  // gets runs of consecutive pieces. REQUIRES: write_slice() is never called.
+  // gets runs of consecutive pieces. Y7 may extend a slice to 16 times `bytes`, since no writer
+  // waits for this reader. REQUIRES: write_slice() is never called.
   using TakePieces = std::function<void(uint32_t first, uint32_t count, Bytes bytes)>;
   bool write_pieces(size_t bytes, int64_t deadline_us, const TakePieces& take);
   uint32_t pieces() const { return static_cast<uint32_t>(pieces_.size()); }
@@ -88,7 +89,7 @@ class FrozenValue final : private BlockObserver {
 
   void index_blocks();
   uint32_t& slot_of_block(const char* block);
-  SliceLimit begin_slice(size_t bytes, int64_t deadline_us);
+  SliceLimit begin_slice(size_t bytes, size_t bytes_max, int64_t deadline_us);
   bool is_measuring() const { return measured_ < pieces_.size(); }
   size_t measure_next();
   uint32_t next_piece(bool copies_first);
