@@ -88,7 +88,8 @@ def prepare_build(tree: pathlib.Path, binary: pathlib.Path, own_build: pathlib.P
     build.mkdir()
     for name in PRELOADS:
         subprocess.run(["c++", "-std=c++20", "-O1", "-shared", "-fPIC", "-pthread", "-U_FORTIFY_SOURCE", "-I.", "-Isrc",
-                        f"tests/support/preload/{name}.cc", "-o", build / f"lib{name}.so", "-ldl"], cwd=tree, check=True)
+                        f"tests/support/preload/{name}.cc", "-o", build / f"lib{name}.so", "-ldl"],
+                       cwd=tree, check=True)
     for name in OWN_FILES:
         (build / name).symlink_to(own_build / name)
     with open(build / "CTestTestfile.cmake", "wb") as entries:
@@ -100,15 +101,15 @@ def prepare_build(tree: pathlib.Path, binary: pathlib.Path, own_build: pathlib.P
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("version", choices=[path.stem for path in pathlib.Path(__file__).parent.glob("*.txt")])
-    parser.add_argument("--binary", type=os.path.abspath, default=ROOT / "build/cobnut", help="default: build/cobnut")
-    parser.add_argument("--build", type=os.path.abspath, default=ROOT / "build", help="has note_server; default: build")
+    parser.add_argument("--binary", type=pathlib.Path, default=ROOT / "build/cobnut", help="default: build/cobnut")
+    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build", help="has note_server; default: build")
     options, of_ctest = parser.parse_known_args()
     listed = read_list(pathlib.Path(__file__).with_name(f"{options.version}.txt").read_text(encoding="utf-8"))
     with tempfile.TemporaryDirectory(prefix="cobnut-release-") as folder:
         os.chmod(folder, 0o755)  # some scenarios start their programs as another user
         tree = pathlib.Path(folder, options.version)
         check_out(options.version, tree)
-        build = prepare_build(tree, pathlib.Path(options.binary), pathlib.Path(options.build))
+        build = prepare_build(tree, options.binary.absolute(), options.build.absolute())
         # The label `install` tests how the release's tree is packed, and not what a server does.
         subprocess.run([ROOT / "tools/run_tests", build, "-LE", "install", *of_ctest], check=False)
         print(f"=== the scenarios of {options.version}, without those that its list explains")

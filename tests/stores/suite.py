@@ -26,8 +26,8 @@ SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=75, sanitizers=SANITIZERS, pac
 
 def main() -> int:
     runner = Runner(SUITE)
-    runner.add_old_binary("a release without stores for old_release, one with stores for released_version, or one from 0.5.0 on "
-                          "for the scenarios of upgrades.py; may be repeated", repeats=True)
+    runner.add_old_binary("a release without stores for old_release, one with stores for released_version, or one "
+                          "from 0.5.0 on for the scenarios of upgrades.py; may be repeated", repeats=True)
     runner.add_argument("--rounds", type=positive, default=30, help="of random_walk; default: %(default)s")
     runner.add_argument("--trials", type=positive, default=6, help="of each long twin; default: %(default)s")
     runner.add_argument("--seed", type=int, default=1, help="of the first round or trial; default: %(default)s")

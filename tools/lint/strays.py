@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Checks that the programs are compiled in as few groups as their lines need: `tools/lint/strays.py build`.
 
-A file whose private name clashes with all planned groups gets a further one. That group parses the shared headers again,
-which adds seconds to every user's first build. The complaint names the clash, so that one side can be renamed.
+A file whose private name clashes with all planned groups gets a further one. That group parses the shared headers
+again, which adds seconds to every user's first build. The complaint names the clash, so that one side can be
+renamed.
 """
 import collections
 import json

@@ -76,7 +76,7 @@ def test_invalidation_before_message(fixture: Fixture) -> None:
         with fixture.running(["--threads", threads]) as server:
             worker, writer = tracking_client(fixture, server), fixture.connect(server)
             worker.call("SUBSCRIBE", "jobs")
-            for writes in (lines("MULTI; SET k new; PUBLISH jobs job; EXEC"), [("EVAL", script, 1, "k")]):
+            for writes in (lines("MULTI; SET k new; PUBLISH jobs job; EXEC"), [["EVAL", script, "1", "k"]]):
                 worker.call("GET", "k")
                 writer.call_all(writes)
                 assert two_next(worker) == [INVALIDATION, message], writes

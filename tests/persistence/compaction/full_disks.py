@@ -307,8 +307,8 @@ class Queue:
             while len(self.jobs) > left:
                 assert self.run(client, [("LPOP", "queue")] * min(BATCH, len(self.jobs) - left)), "a pop was refused"
             return
-        words = {"FLUSHALL": [], "LTRIM": ["queue", -left, -1]}.get(way, ["queue"])
-        assert not is_error(reply := client.call(way, *words)), reply
+        words: dict[str, list[object]] = {"FLUSHALL": [], "LTRIM": ["queue", -left, -1]}
+        assert not is_error(reply := client.call(way, *words.get(way, ["queue"]))), reply
         while len(self.jobs) > left:
             self.jobs.popleft()
 
@@ -348,7 +348,12 @@ def meet_full_disk(node: LogNode, disk: SmallDisk, queue: Queue, size: int) -> s
     if way in ("filler", "resize"):
         with node.connect() as client:
             queue.shrink(client, "LPOP")
-        until("the disk can shrink again", lambda: node.compact() or disk.free() > 4 * RESERVE)
+
+        def has_room_after_compaction() -> bool:
+            node.compact()
+            return disk.free() > 4 * RESERVE
+
+        until("the disk can shrink again", has_room_after_compaction)
         disk.resize(size)
     return way
 
