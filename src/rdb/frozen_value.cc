@@ -115,16 +115,18 @@ uint32_t& FrozenValue::slot_of_block(const char* block) {
 
 // ---- slices
 
-// Y7
+// Y7. A usual slice keeps up with few changes.
 FrozenValue::SliceLimit FrozenValue::begin_slice(size_t bytes, size_t bytes_max,
                                                  int64_t deadline_us) {
-  constexpr size_t kBytesPerChangedByte = 4;
-  const size_t owed = kBytesPerChangedByte * std::exchange(changed_bytes_, 0);
+  constexpr size_t kBytesPerChangedByte = 4, kFewChangedBytes = 64 << 10;
+  const size_t changed = std::exchange(changed_bytes_, 0);
+  const size_t owed = changed <= kFewChangedBytes ? 0 : kBytesPerChangedByte * changed;
   return {std::min(owed, bytes_max), bytes, deadline_us};
 }
 
 // Suggestions may stand in any order after the first piece, which has the head.
 bool FrozenValue::write_slice(Writer& out, size_t bytes, int64_t deadline_us) {
+  if (unwritten_ == 0) return false;
   SliceLimit limit = begin_slice(bytes, 4 * bytes, deadline_us);
   out.needs_version(outline_.version());
   do {
@@ -248,6 +250,7 @@ void FrozenValue::on_discard() { add_charge(static_cast<int64_t>(value_->bytes()
 
 void FrozenValue::before_move() {
   for (uint32_t number = cursor_; number < pieces(); number++) keep_copy(number);
+  changed_bytes_ = 0;  // Y7: no further change can come, so there is nothing to keep up with
   leave_value();
 }
 
