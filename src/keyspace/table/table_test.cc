@@ -37,7 +37,7 @@ struct Bench {
   EntryStore entries{pages, large_allocator(AllocatorKind::kPooled)};
   SegmentStore segments{pages};
   Wheel wheel{kNow};
-  std::atomic<uint32_t> clock{0};
+  AgeClock clock;
   Eviction eviction{segments, entries, clock};
   ShardMaps maps;
   LastFound last;

@@ -3,7 +3,7 @@ from typing import Any
 
 from tests.harness import Client, Fixture, Server, resp, until
 from tests.harness.marks import sanitized
-from tests.harness.requests import lines
+from tests.harness.requests import Request, lines
 
 from .tracking import tracking_client
 
@@ -71,12 +71,13 @@ def test_wake_before_later_invalidation(fixture: Fixture) -> None:
 def test_invalidation_before_message(fixture: Fixture) -> None:
     """a subscriber hears of a write before the message that the same transaction or script publishes"""
     script = "redis.call('SET', KEYS[1], 'new') redis.call('PUBLISH', 'jobs', 'job') return redis.call('GET', 'k')"
+    script_call: list[Request] = [("EVAL", script, 1, "k")]
     message = [b"message", b"jobs", b"job"]
     for threads in THREADS:
         with fixture.running(["--threads", threads]) as server:
             worker, writer = tracking_client(fixture, server), fixture.connect(server)
             worker.call("SUBSCRIBE", "jobs")
-            for writes in (lines("MULTI; SET k new; PUBLISH jobs job; EXEC"), [["EVAL", script, "1", "k"]]):
+            for writes in (lines("MULTI; SET k new; PUBLISH jobs job; EXEC"), script_call):
                 worker.call("GET", "k")
                 writer.call_all(writes)
                 assert two_next(worker) == [INVALIDATION, message], writes
