@@ -581,7 +581,7 @@ std::span<const Metric> metric_table() {
     std::vector<Metric> rows(std::begin(kMetricTable), std::end(kMetricTable));
     const std::span<const Metric> archive = archive_metrics();
     rows.insert(std::ranges::find(rows, "Stats", &Metric::section), archive.begin(), archive.end());
-    const std::span<const Metric> more = replication_rows();
+    const std::span<const Metric> more = metric_rows::replication_rows();
     rows.insert(std::ranges::find(rows, "CPU", &Metric::section), more.begin(), more.end());
     const std::span<const Metric> group = failover_metrics();
     rows.insert(std::ranges::find(rows, "Maps", &Metric::section), group.begin(), group.end());
