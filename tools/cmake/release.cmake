@@ -52,8 +52,8 @@ endforeach()
 
 # Ninja begins in this order. The longest units come first, so that no core waits for a long one at the end.
 cobnut_part(warm OBJECT ${WARM_files})
-cobnut_part(hot OBJECT ${hot_files})
 cobnut_part(cold OBJECT ${COLD_files})
+cobnut_part(hot OBJECT ${hot_files})
 cobnut_part(hot_base OBJECT ${BASE_FILES})
 # These analyses cost the compiler more than they gain in code that is not hot. The warning needs them to be right.
 set(WITHOUT_SLOW_PASSES -fno-tree-pta -fno-ipa-modref -fno-tree-dominator-opts -fira-region=one -Wno-maybe-uninitialized)
