@@ -164,15 +164,14 @@ void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
     parts_->groups.note_sampled_hit(*found.entry, position, event);
 }
 
-// Counts a use for eviction and for the statistics of maps. LFU goes through the slower path for
-// maps, so that this function makes only tail calls, and saves few registers.
+// Counts a use for eviction and for the statistics of maps. LFU and LRM go through the slower path
+// for maps, so that this function makes only tail calls, and saves few registers.
 [[gnu::noinline, gnu::flatten]] void Keyspace::count_use(const Key& key, Found found, bool write) {
-  if (has_maps_ || counts_uses(*found.entry)) return count_use_with_maps(key, found, write);
-  if (!write) {
-    stats_.hits.add(1);
-    if (parts_->eviction.ignores_reads(*found.entry)) return;
-  }
+  if (has_maps_ || counts_uses(*found.entry) ||
+      parts_->eviction.settings().order == EvictionOrder::kLrm)
+    return count_use_with_maps(key, found, write);
   const bool counts = parts_->entries.touch(found.entry);
+  if (!write) stats_.hits.add(1);
   if (counts) note_server_hit(found, key.position, write ? KeyEvent::kWritten : KeyEvent::kRead);
 }
 

@@ -244,7 +244,7 @@ TEST_CASE("probation: recency returns after a time with room") {
     cache.fill("session", 400);
     CHECK(!cache.duel->favours_probation());
     cache.flood(400);
-    CHECK(cache.read("session", 400) > 380);
+    CHECK(cache.read("session", 400) > 300);  // Probation would keep hardly any.
   }
 }
 

@@ -165,7 +165,14 @@ void ShardRosters::drop_all() {
   rosters_.clear();
 }
 
+// Most caches may evict every key. Their searches take only this test.
 Roster* ShardRosters::for_search(Group group) {
+  const bool has_all_keys = group.map == kNoMap && !parts_.eviction.settings().only_expiring &&
+                            parts_.maps.keys_with_own_hand.get() == 0;
+  return has_all_keys && !any() ? nullptr : prepare_search(group);
+}
+
+[[gnu::noinline]] Roster* ShardRosters::prepare_search(Group group) {
   if (!is_small(group) || parts_.maps.is_reassigning()) {
     if (keeps(group)) drop(group);
     return nullptr;

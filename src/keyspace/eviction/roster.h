@@ -115,6 +115,7 @@ class ShardRosters {
   bool is_small(Group group) const;
   MapNumber group_of(const Entry& entry) const;
   bool is_member(Group group, const Entry& entry) const;
+  Roster* prepare_search(Group group);
   Roster* find(Group group);
   Roster& begin(Group group);
   void release(Group group);
