@@ -121,6 +121,8 @@ void SlicedMembers::put_aside(const std::function<void(KeyRecords&)>& fill) {
   const size_t before = piece.size();
   fill(piece);
   add_charge(piece.size() - before);
+  // A full piece has just doubled its buffer. A copy has no spare room, which nothing would charge.
+  if (piece.size() >= KeyRecords::kBytesMax) piece = KeyRecords(piece);
 }
 
 void SlicedMembers::leave_collection() {
