@@ -212,6 +212,31 @@ def test_deletions_without_reserve(fixture: LogFixture) -> None:
     check_ways_back(fixture, "--min-free-disk", 0, "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0)
 
 
+def check_changed_collections(fixture: LogFixture, changes: str) -> None:
+    """`changes` is Lua that writes `key` twice."""
+    per_script = 100
+    script = f"for n = ARGV[1], ARGV[1] + {per_script - 1} do local key, text = 'job:' .. n, ARGV[2] {changes} end"
+    node, _ = on_small_disk(fixture, 24 * MB, "--auto-aof-rewrite-percentage", 100)
+    with node.connect() as client:
+        for keys in itertools.count(0, per_script):
+            if is_error(client.call("EVAL", script, 0, keys, VALUE[:500]), "MISCONF"):
+                break
+            node.await_compacted()
+    run_all(node, [("DEL", *(f"job:{n}" for n in range(first, first + 100))) for first in range(0, keys // 3, 100)])
+    await_writes(node)
+    check_restart(node)
+
+
+def test_deletions_of_changed_hashes(fixture: LogFixture) -> None:
+    """hashes that were each written twice have filled the disk, and deleting a third of them brings writes back"""
+    check_changed_collections(fixture, "redis.call('HSET', key, 'data', text) redis.call('HSET', key, 'state', 'done')")
+
+
+def test_deletions_of_changed_lists(fixture: LogFixture) -> None:
+    """the same for short lists"""
+    check_changed_collections(fixture, "redis.call('RPUSH', key, text) redis.call('RPUSH', key, text)")
+
+
 def test_deletions_without_a_free_byte(fixture: LogFixture) -> None:
     """another program has taken the last byte: deletions are durable, and bring writes back"""
     node, disk = on_small_disk(fixture, 32 * MB)

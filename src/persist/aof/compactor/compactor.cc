@@ -78,6 +78,7 @@ bool Compactor::is_due() {
   const uint64_t bytes = server_.aof.bytes.load(), base = server_.aof.base_bytes.load();
   const uint64_t percent = percent_.load();
   if (percent == 0) return false;
+  if (must_place_changes()) return true;
   const bool has_grown = bytes >= least_bytes_.load() && bytes > base &&
                          (bytes - base) / std::max<uint64_t>(base / 100, 1) >= percent;
   if (!has_grown && !is_last_chance()) return false;

@@ -174,6 +174,7 @@ class Compactor {
   bool is_over(const Setback& setback, const DiskReading& disk) const;
   std::optional<bool> is_due_for_room();
   bool is_last_chance() const;
+  bool must_place_changes() const;
 
   Server& server_;
   ChangeFeed& feed_;

@@ -196,4 +196,14 @@ bool Compactor::is_last_chance() const {
   return spare < living * 3 / 2 && above(bytes, living) >= std::max(living / 4, kGainBytesMin);
 }
 
+// No file can go before all changed values are copied, even if the log has no garbage yet. So a
+// tight disk copies them in steps, while they still fit. Deletions then free space at once.
+bool Compactor::must_place_changes() const {
+  const DiskReading disk = writer_.last_disk_reading();
+  const uint64_t spare = above(disk.free, disk.reserve());
+  const uint64_t step = std::max({spare / 4, disk.reserve() / 8, kGainBytesMin});
+  const auto newer = static_cast<int64_t>(changes() - changes_seen_.load());
+  return newer >= static_cast<int64_t>(step) && spare < estimate_living() * 3 / 2;
+}
+
 }  // namespace cobnut::aof
