@@ -42,19 +42,11 @@ OnCorruption on_corruption(LogCorrupt option) {
                                        : OnCorruption::kStop;
 }
 
-// A graceful stop ends the log after its last save. So `has_later_dump` tells of another run.
-void warn_if_stale(const Options& options, bool was_turned_off, bool has_later_dump) {
-  if (was_turned_off) {
-    log::warning("aof",
-                 "the AOF in %s was loaded. It lacks the changes that were made with appendonly no "
-                 "after its end",
-                 directory_of(options).c_str());
-  } else if (has_later_dump) {
-    log::warning("aof",
-                 "%s is newer than the AOF in %s, which was loaded. To load it instead, stop this "
-                 "server with SHUTDOWN NOSAVE, move that directory away and start again",
-                 dump_path(options).c_str(), directory_of(options).c_str());
-  }
+void warn_of_turned_off_log(const Options& options) {
+  log::warning("aof",
+               "the AOF in %s was loaded. It lacks the changes that were made with appendonly no "
+               "after its end",
+               directory_of(options).c_str());
 }
 
 }  // namespace
@@ -109,7 +101,6 @@ Status AofManager::load_at_start(DumpSaver& saver) {
     return begun.log_id == 0 ? Status(Ok{}) : write_on(options, begun, std::move(*directory));
   };
   const std::string newer = newer_redis_file(options, **directory);
-  const bool has_later_dump = is_dump_later_than_log(options, **directory);
   const bool was_turned_off = read_off_mark(directory_of(options)).last != 0;
   if ((*directory)->free_bytes() < std::max(options.min_free_disk, kShortDiskBytes))
     cut_unfinished_copies(**directory);
@@ -119,8 +110,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
     if (!server_.aof.lacks_keys.load()) checkpoint_ = begun->checkpoint;
     if (begun->has_damage) write_anew();
     if (!newer.empty()) warn_of(newer);
-    if (newer.empty())
-      warn_if_stale(options, was_turned_off, has_later_dump && begun->ends_cleanly);
+    if (newer.empty() && was_turned_off) warn_of_turned_off_log(options);
     return Ok{};
   }
   const AofImportOptions names{.directory = options.appenddirname,

@@ -53,7 +53,7 @@ def test_rewrite_without_log_beside_writes(fixture: LogFixture) -> None:
 
 
 def test_newer_dump(fixture: LogFixture) -> None:
-    """a dump that is saved after the rewrite wins, and a start warns of one that is newer than a regular AOF"""
+    """a dump that is saved after the rewrite wins"""
     node = fixture.unlogged()
     node.order("SET", "x", "rewritten")
     node.compact()
@@ -61,13 +61,6 @@ def test_newer_dump(fixture: LogFixture) -> None:
     node.order("SAVE")
     start_with(node, "yes")
     assert node.ask("GET", "x") == b"saved"
-    node.order("SAVE")
-    start_with(node, "yes")
-    assert "dump.rdb is newer" not in node.log()
-    start_with(node, "no")
-    node.order("SAVE")
-    start_with(node, "yes")
-    assert "dump.rdb is newer than the AOF" in node.log()
 
 
 def test_rewrite_without_log_fails(fixture: LogFixture) -> None:

@@ -60,12 +60,6 @@ std::string newer_redis_file(const Options& options, const LogDirectory& log) {
   return changed_ns(dump) > log_ns && is_dump_of_redis(dump) ? dump : std::string();
 }
 
-bool is_dump_later_than_log(const Options& options, const LogDirectory& log) {
-  auto sizes = log.sizes();
-  if (!sizes.ok() || sizes->empty()) return false;
-  return changed_ns(dump_path(options)) > changed_ns(log.path_of(sizes->rbegin()->first));
-}
-
 std::string log_newer_than_dump(const Options& options) {
   std::string log = options.dir + "/log";
   const int64_t dump_ns = changed_ns(dump_path(options));

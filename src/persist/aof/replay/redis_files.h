@@ -15,7 +15,4 @@ std::string newer_redis_file(const Options& options, const LogDirectory& log);
 // start with appendonly reads them.
 std::string log_newer_than_dump(const Options& options);
 
-// Whether dump.rdb was written after the newest file of the log.
-bool is_dump_later_than_log(const Options& options, const LogDirectory& log);
-
 }  // namespace cobnut::aof
