@@ -45,7 +45,7 @@ constexpr DeferringCommand kDeferringCommands[] = {
      "-ERR MAP.FCALL stopped after 0 keys: the role"},
     {"map.fcall refuse match h:*", "-ERR MAP.FCALL stopped after 0 keys: NO", kByEach,
      "-ERR MAP.FCALL stopped after 0 keys: the role"},
-    {"ft.search i * timeout 0", "*3 :1 h:1 *2 n 1", kByEach, "-TRYAGAIN the role"},
+    {"ft.search i * timeout 0", "*3 :1 h:1 *2 n 1", kByEach & ~kByLostRole},  // It only reads.
     {"ft.create i schema n numeric", "-Index already exists", kByEach, "-TRYAGAIN the role"},
     {"ft.dropindex i dd", "+OK", kByEach, "-TRYAGAIN the role"},
     {"info keysizes", "# Keysizes db0_distrib_hashes_items:1=1", kByKill},
