@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: e7e79a58fec1b1eb
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: da734184143977f9
 ---
 apiVersion: v1
 kind: ConfigMap
