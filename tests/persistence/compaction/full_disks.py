@@ -212,16 +212,30 @@ def test_deletions_without_reserve(fixture: LogFixture) -> None:
     check_ways_back(fixture, "--min-free-disk", 0, "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0)
 
 
-def check_changed_collections(fixture: LogFixture, changes: str) -> None:
-    """`changes` is Lua that writes `key` twice."""
-    per_script = 100
+def fill_with_changed_keys(node: LogNode, disk: SmallDisk, reserve: int, changes: str) -> int:
+    """Returns the number of keys. `changes` is Lua that writes `text` to `key` twice.
+
+    So small a disk would fill faster than the server looks at it. So each step awaits the compaction that it causes.
+    """
+    per_script, text = 100, VALUE[:250]
     script = f"for n = ARGV[1], ARGV[1] + {per_script - 1} do local key, text = 'job:' .. n, ARGV[2] {changes} end"
-    node, _ = on_small_disk(fixture, 24 * MB, "--auto-aof-rewrite-percentage", 100)
+    keys = 0
     with node.connect() as client:
-        for keys in itertools.count(0, per_script):
-            if is_error(client.call("EVAL", script, 0, keys, VALUE[:500]), "MISCONF"):
-                break
+        while True:
             node.await_compacted()
+            compactions, spare = node.figure("aof_rewrites"), disk.free() - reserve
+            for _ in range(max(spare // 4 if compactions else 0, MB) // (2 * len(text) * per_script)):
+                if is_error(client.call("EVAL", script, 0, keys, text), "MISCONF"):
+                    return keys
+                keys += per_script
+            # The last changes wait until the disk is low, since only then a compaction may use the reserve.
+            if 5 * MB < disk.free() - reserve < 1.7 * node.figure("aof_current_size"):
+                until("the changed keys are copied", lambda: node.figure("aof_rewrites") > compactions)
+
+
+def check_changed_collections(fixture: LogFixture, changes: str) -> None:
+    node, disk = on_small_disk(fixture, 32 * MB, "--min-free-disk", 3 * RESERVE)
+    keys = fill_with_changed_keys(node, disk, 3 * RESERVE, changes)
     run_all(node, [("DEL", *(f"job:{n}" for n in range(first, first + 100))) for first in range(0, keys // 3, 100)])
     await_writes(node)
     check_restart(node)
@@ -229,7 +243,7 @@ def check_changed_collections(fixture: LogFixture, changes: str) -> None:
 
 def test_deletions_of_changed_hashes(fixture: LogFixture) -> None:
     """hashes that were each written twice have filled the disk, and deleting a third of them brings writes back"""
-    check_changed_collections(fixture, "redis.call('HSET', key, 'data', text) redis.call('HSET', key, 'state', 'done')")
+    check_changed_collections(fixture, "redis.call('HSET', key, 'data', text) redis.call('HSET', key, 'result', text)")
 
 
 def test_deletions_of_changed_lists(fixture: LogFixture) -> None:

@@ -203,7 +203,7 @@ bool Compactor::must_place_changes() const {
   const uint64_t spare = above(disk.free, disk.reserve());
   const uint64_t step = std::max({spare / 4, disk.reserve() / 8, kGainBytesMin});
   const auto newer = static_cast<int64_t>(changes() - changes_seen_.load());
-  return newer >= static_cast<int64_t>(step) && spare < estimate_living() * 3 / 2;
+  return newer >= static_cast<int64_t>(step) && spare < 2 * estimate_living();
 }
 
 }  // namespace cobnut::aof
