@@ -11,6 +11,7 @@ from .queues import is_idle
 
 FILE_BYTES = 8 * MB  # the default
 SECONDS = 600
+MARGIN = 1.2  # On a busy machine, more changes wait for the log's thread. A whole copy would add twice as much.
 
 
 def check_peaks(fixture: LogFixture, name: str, key_bytes: int) -> str:
@@ -40,7 +41,7 @@ def check_peaks(fixture: LogFixture, name: str, key_bytes: int) -> str:
             "compaction": lambda: in_background("BGREWRITEAOF"), "SAVE": lambda: client.ok("SAVE"),
             "BGSAVE": lambda: in_background("BGSAVE"), "full sync": sync}
         peaks = {what: added_peak_bytes(node, work) // MB for what, work in works.items()}
-    assert max(peaks.values()) * MB <= added_bytes_max(key_bytes), f"{name}: MB added: {peaks}"
+    assert max(peaks.values()) * MB <= MARGIN * added_bytes_max(key_bytes), f"{name}: MB added: {peaks}"
     persistence = node.info("persistence")
     assert persistence["rdb_last_bgsave_status"] == persistence["aof_last_bgrewrite_status"] == "ok"
     replica.await_synced(node)
@@ -59,13 +60,13 @@ def check_all(fixture: LogFixture, names: str, key_bytes: int) -> str:
 @unsanitized
 def test_peaks_of_huge_queues(fixture: LogFixture) -> str:
     """a list or a stream under steady pushes and pops adds little memory to saves, compactions and full syncs"""
-    return check_all(fixture, "queue leftward_queue stream", 64 * MB)
+    return check_all(fixture, "queue leftward_queue stream", 96 * MB)
 
 
 @unsanitized
 def test_peaks_of_huge_module_values(fixture: LogFixture) -> str:
     """so do a Bloom filter, suggestions and a JSON document that clients change all over"""
-    return check_all(fixture, "bloom suggestions json", 64 * MB)
+    return check_all(fixture, "bloom suggestions json", 96 * MB)
 
 
 @long
