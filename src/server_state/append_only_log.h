@@ -37,6 +37,8 @@ class AppendOnlyLog {
   virtual bool begin_compaction() = 0;
   // DEBUG LOG-COMPACT: a compaction as the server begins it by itself, which copies little.
   virtual void begin_generational_compaction() = 0;
+  // DEBUG LOG-STEP: one step of a compaction, as on a disk that has room for so many bytes.
+  virtual void begin_compaction_step(uint64_t bytes) = 0;
   virtual void set_file_bytes(uint64_t bytes) = 0;  // DEBUG LOG-FILE-SIZE
   // False: it began beside keys that it does not hold yet. A start would not find them.
   virtual bool is_whole() const = 0;

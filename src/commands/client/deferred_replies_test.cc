@@ -65,6 +65,7 @@ struct BackupOnlyLog final : AppendOnlyLog {
   void write_now() override {}
   bool begin_compaction() override { return false; }
   void begin_generational_compaction() override {}
+  void begin_compaction_step(uint64_t) override {}
   void set_file_bytes(uint64_t) override {}
   bool is_whole() const override { return true; }
   std::string refusal(DiskUse) const override { return {}; }

@@ -294,6 +294,15 @@ void debug_log_compact(Context& cx, Args) {
   cx.reply.ok();
 }
 
+void debug_log_step(Context& cx, Args args) {
+  const std::optional<int64_t> bytes = parse_int(args[2]);
+  if (!bytes || *bytes < 1) return cx.reply.error("ERR the size must be at least 1 byte");
+  AppendOnlyLog* const log = log_that_is_on(cx);
+  if (log == nullptr) return;
+  log->begin_compaction_step(static_cast<uint64_t>(*bytes));
+  cx.reply.ok();
+}
+
 void debug_log_file_size(Context& cx, Args args) {
   constexpr int64_t kLeast = 1024, kMost = 1 << 30;
   const std::optional<int64_t> bytes = parse_int(args[2]);
@@ -437,6 +446,8 @@ void debug_help(Context& cx, Args) {
       "    Begins a generational compaction of the data log, as the server does by itself.",
       "LOG-FILE-SIZE <bytes>",
       "    Sets the size at which the data log begins a new file.",
+      "LOG-STEP <bytes>",
+      "    Begins one step of a compaction, as on a disk that has room for so many bytes.",
       "LOG-VERIFY",
       "    Compares each key with the record that a compaction would keep for it.",
       "OBJECT <key>",
@@ -495,6 +506,7 @@ constexpr Subcommand kSubcommands[] = {
     {"log", 3, 3, debug_log, Needs::kNothing},
     {"log-compact", 2, 2, debug_log_compact, Needs::kShards},
     {"log-file-size", 3, 3, debug_log_file_size, Needs::kNothing},
+    {"log-step", 3, 3, debug_log_step, Needs::kShards},
     {"log-verify", 2, 2, debug_log_verify, Needs::kShards},
     {"object", 3, 3, debug_object, Needs::kKeys},
     {"panic", 2, 2, debug_panic, Needs::kNothing},

@@ -57,6 +57,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   void begin_generational_compaction() override {
     compactor_.begin(Compactor::Kind::kGenerational);
   }
+  void begin_compaction_step(uint64_t bytes) override { compactor_.begin_step(bytes); }
   void set_file_bytes(uint64_t bytes) override { feed_.stream().set_file_bytes(bytes); }
   bool is_whole() const override { return writer_.is_whole(); }
   std::string refusal(DiskUse use) const override;

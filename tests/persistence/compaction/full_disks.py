@@ -7,7 +7,7 @@ import os
 import random
 import shutil
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from tests.harness import Client, until
@@ -212,43 +212,64 @@ def test_deletions_without_reserve(fixture: LogFixture) -> None:
     check_ways_back(fixture, "--min-free-disk", 0, "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0)
 
 
-def fill_with_changed_keys(node: LogNode, disk: SmallDisk, reserve: int, changes: str) -> int:
-    """Returns the number of keys. `changes` is Lua that writes `text` to `key` twice.
+JOB_RESERVE = 2 * RESERVE
+JOBS_PER_SCRIPT = 100
+TWO_FIELDS = "redis.call('HSET', key, 'data', text) redis.call('HSET', key, 'result', text)"
 
-    So small a disk would fill faster than the server looks at it. So each step awaits the compaction that it causes.
-    """
-    per_script, text = 100, VALUE[:250]
-    script = f"for n = ARGV[1], ARGV[1] + {per_script - 1} do local key, text = 'job:' .. n, ARGV[2] {changes} end"
-    keys = 0
+
+def change_jobs(node: LogNode, changes: str, firsts: Iterable[int]) -> int:
+    """Runs Lua with `key` and `text` for each job, until that is refused. Returns how many it has changed."""
+    script = f"for n = ARGV[1], ARGV[1] + {JOBS_PER_SCRIPT - 1} do local key, text = 'job:' .. n, ARGV[2] {changes} end"
     with node.connect() as client:
-        while True:
-            node.await_compacted()
-            compactions, spare = node.figure("aof_rewrites"), disk.free() - reserve
-            for _ in range(max(spare // 4 if compactions else 0, MB) // (2 * len(text) * per_script)):
-                if is_error(client.call("EVAL", script, 0, keys, text), "MISCONF"):
-                    return keys
-                keys += per_script
-            # The last changes wait until the disk is low, since only then a compaction may use the reserve.
-            if 5 * MB < disk.free() - reserve < 1.7 * node.figure("aof_current_size"):
-                until("the changed keys are copied", lambda: node.figure("aof_rewrites") > compactions)
+        replies = (client.call("EVAL", script, 0, first, VALUE[:500]) for first in firsts)
+        return JOBS_PER_SCRIPT * len(list(itertools.takewhile(lambda reply: not is_error(reply, "MISCONF"), replies)))
 
 
-def check_changed_collections(fixture: LogFixture, changes: str) -> None:
-    node, disk = on_small_disk(fixture, 32 * MB, "--min-free-disk", 3 * RESERVE)
-    keys = fill_with_changed_keys(node, disk, 3 * RESERVE, changes)
-    run_all(node, [("DEL", *(f"job:{n}" for n in range(first, first + 100))) for first in range(0, keys // 3, 100)])
+def check_deleting_jobs(node: LogNode, numbers: range) -> None:
+    run_all(node, [("DEL", *(f"job:{n}" for n in numbers[at:at + 100])) for at in range(0, len(numbers), 100)])
     await_writes(node)
+    node.verify()
     check_restart(node)
 
 
 def test_deletions_of_changed_hashes(fixture: LogFixture) -> None:
     """hashes that were each written twice have filled the disk, and deleting a third of them brings writes back"""
-    check_changed_collections(fixture, "redis.call('HSET', key, 'data', text) redis.call('HSET', key, 'result', text)")
+    node, _ = on_small_disk(fixture, 48 * MB, "--min-free-disk", JOB_RESERVE)
+    jobs = change_jobs(node, TWO_FIELDS, itertools.count(0, JOBS_PER_SCRIPT))
+    check_deleting_jobs(node, range(0, jobs, 3))
 
 
 def test_deletions_of_changed_lists(fixture: LogFixture) -> None:
-    """the same for short lists"""
-    check_changed_collections(fixture, "redis.call('RPUSH', key, text) redis.call('RPUSH', key, text)")
+    """the same for the newest short lists, after a restart and without automatic compactions"""
+    node, _ = on_small_disk(fixture, 48 * MB, "--min-free-disk", JOB_RESERVE, "--auto-aof-rewrite-percentage", 0)
+    jobs = change_jobs(node, "redis.call('RPUSH', key, text) " * 2, itertools.count(0, JOBS_PER_SCRIPT))
+    check_restart(node)
+    check_deleting_jobs(node, range(jobs * 2 // 3, jobs))
+
+
+def test_deletions_after_small_changes(fixture: LogFixture) -> None:
+    """the same when each value in the older files has had a small change"""
+    node, disk = on_small_disk(fixture, 100 * MB, "--min-free-disk", JOB_RESERVE)
+    firsts = range(0, 30_000, JOBS_PER_SCRIPT)
+    jobs = change_jobs(node, TWO_FIELDS, firsts)
+    node.compact_generations()
+    node.compact_generations()
+    change_jobs(node, "redis.call('HINCRBY', key, 'attempts', 1)", firsts)
+    disk.fill(leaving=JOB_RESERVE + MB)
+    write_until_refused(node, as_string)
+    check_deleting_jobs(node, range(0, jobs, 3))
+
+
+def test_steps_keep_a_tight_disk_serving(fixture: LogFixture) -> None:
+    """a compaction whose changed values exceed the free space frees the garbage without the reserve"""
+    node, disk = on_small_disk(fixture, 48 * MB, "--auto-aof-rewrite-percentage", 0)
+    jobs = change_jobs(node, TWO_FIELDS, range(0, 30_000, JOBS_PER_SCRIPT))
+    run_all(node, [("DEL", f"job:{n}") for n in range(0, jobs, 3)])
+    free = disk.free()
+    node.compact_generations()
+    assert status(node) == "ok" and disk.free() > free + 6 * MB
+    assert "are refused" not in node.log()
+    check_restart(node)
 
 
 def test_deletions_without_a_free_byte(fixture: LogFixture) -> None:

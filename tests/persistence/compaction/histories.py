@@ -41,7 +41,8 @@ class History(Twins):
         """Most events fall into a compaction."""
         if self.dice.random() < 0.8:
             percentage = self.dice.choice([0, 100, 300])  # the higher, the more garbage may stay
-            self.client.ok(f"CONFIG SET auto-aof-rewrite-percentage {percentage}", "DEBUG LOG-COMPACT")
+            begin = "LOG-COMPACT" if self.dice.random() < 0.7 else f"LOG-STEP {int(2 ** self.dice.uniform(11, 21))}"
+            self.client.ok(f"CONFIG SET auto-aof-rewrite-percentage {percentage}", f"DEBUG {begin}")
             self.write(self.dice.randrange(4))
         self.counts["events in a compaction"] += self.is_compacting()
         getattr(self, event)()

@@ -253,18 +253,20 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   if (!is_logged(db, entry)) return entry.set_location({}), Area::kNone;
   const LogLocation location = entry.location();
   if (is_at_moved_keys_) return location ? Area::kNone : Area::kStream;
-  LiveRecords::RecordRef spot;
+  using enum LiveRecords::Fate;
+  LiveRecords::RecordRef spot;  // of a value in parts: the first one
   if (location && trusts_locations_) {
     const uint64_t number = home().locations().number_of(location);
     std::map<uint64_t, Parts>& parted = shards_[shard_].parted;
     const auto parts = location.area() == Area::kStream ? parted.find(number) : parted.end();
-    if (parts != parted.end() && !location.is_changed()) {
-      parts->second.is_seen = true;
+    const bool has_parts = parts != parted.end();
+    spot = plan_.live_records->find(location.area(),
+                                    has_parts ? parts->second.numbers.front() : number);
+    if (has_parts) parts->second.is_seen = true;
+    const bool is_fresh = spot.file != nullptr && spot.file->fate == kFresh;
+    if (has_parts && (is_fresh || !location.is_changed()))
       return judge_parts(db, entry, parts->second);
-    }
-    spot = plan_.live_records->find(location.area(), number);
   }
-  using enum LiveRecords::Fate;
   const bool is_needless =
       spot.file == nullptr ||
       (location.is_changed() && spot.file->fate != kFresh && spot.file->fate != kInStream);
@@ -276,13 +278,14 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   uint64_t bytes = estimate(entry);
   counts_.living += bytes;
   if (is_needless) counts_.unplaced += bytes;
+  if (is_needless && spot.file != nullptr) spot.file->changed += bytes;
   if (location.area() != Area::kStream) bytes += kMoreInCopy;
   // The next compaction copies a changed value, whichever files it chooses.
   if (!is_needless) keep(db, entry, spot, location.is_changed() ? 0 : bytes, bytes);
   return Area::kNone;
 }
 
-// All parts of a value are of one walk, so they lie on one side of `from`.
+// The parts before `from` are marked. In a step, others may follow them in the stream.
 CompactionWalk::Area CompactionWalk::judge_parts(int db, const Entry& entry, const Parts& parts) {
   std::vector<LiveRecords::RecordRef> spots;
   for (const uint64_t number : parts.numbers) {

@@ -4,7 +4,7 @@
 //   the key's whole record is                     the walk
 //   in the stream, in `from` or later             does nothing
 //   in a file that stays, and nothing changed     marks the record
-//   in a kept file of the compaction before            marks it, changed or not
+//   in a file that has the values as of `from`    marks it, changed or not
 //   in a chosen file, and nothing changed         copies the value to a kept file, and marks that
 //   unknown, or older than a change               copies the value into the stream
 //
@@ -77,7 +77,7 @@ class CompactionWalk {
   ~CompactionWalk();
 
   // -- REQUIRES: all shards are held
-  // Call it where a new file begins. The previous walk began at `from`.
+  // Call it where a new file begins. No SWAPDB lies between `from` and the previous walk.
   void begin(Kind kind);
   // Copies the keys of K4 that are left, each at once. From here on the stream is complete.
   // False: a cold value cannot be read, so its key is still left.

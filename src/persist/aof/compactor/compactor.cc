@@ -44,6 +44,11 @@ uint64_t Compactor::begin(Kind kind) {
   return request;
 }
 
+void Compactor::begin_step(uint64_t bytes) {
+  asked_step_bytes_.store(bytes);
+  begin(Kind::kGenerational);
+}
+
 void Compactor::cancel() {
   const MutexLock lock(mutex_);
   cancelled_.store(true);
@@ -78,7 +83,6 @@ bool Compactor::is_due() {
   const uint64_t bytes = server_.aof.bytes.load(), base = server_.aof.base_bytes.load();
   const uint64_t percent = percent_.load();
   if (percent == 0) return false;
-  if (must_place_changes()) return true;
   const bool has_grown = bytes >= least_bytes_.load() && bytes > base &&
                          (bytes - base) / std::max<uint64_t>(base / 100, 1) >= percent;
   if (!has_grown && !is_last_chance()) return false;
@@ -116,9 +120,12 @@ void Compactor::compact(bool was_asked, uint64_t request) {
   aof.copied_before.store(aof.copied.load());
   decide_on_reserve(1);
   const bool is_full = was_asked || !trusts_locations();
-  const Outcome outcome = is_full        ? full_compaction()
-                          : is_disk_low_ ? reclaim()
-                                         : generational_compaction(false);
+  const uint64_t step_bytes = asked_step_bytes_.exchange(0);
+  Outcome outcome = is_full           ? full_compaction()
+                    : step_bytes != 0 ? single_step(step_bytes)
+                    : is_disk_low_    ? reclaim()
+                                      : generational_compaction(false);
+  if (outcome == Outcome::kStepped) outcome = reclaim(true);
   previous_began_ms_ = began_ms;
   note_outcome(outcome, request);
   if (lacks_room(outcome)) {

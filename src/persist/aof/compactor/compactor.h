@@ -8,7 +8,7 @@
 //   G3  In a generational compaction, `from` is the beginning of the walk before, which has also
 //       counted what lives in the files to choose from. If there was none, or it is too long ago, a
 //       survey comes first. So `from` rises with each compaction, which tells a start which one is
-//       the newest.
+//       the newest. The steps of G11 are the exception.
 //   G4  Each compaction copies all side data (server_state/side_data.h).
 //   G5  What a compaction appends to the stream waits for the disk as all else does, and for the
 //       thread that sends changes to replicas, which passes it over. It sleeps while 8 MiB are
@@ -28,6 +28,10 @@
 //   G10  A compaction that stops for lack of room gives its space back. Its kept files are deleted.
 //       Its copies in the stream lie between changes, so the same rounds reclaim the records that
 //       they replace. A log that does not count yet begins anew.
+//   G11  If the changed values do not fit at once, a compaction goes in steps. A step moves `from`
+//       only past the files whose changed values it copies, and past each SWAPDB (K2). If it leaves
+//       `from` as it was, the marks of changed keys hold too. Its marks always begin in a later file
+//       than those before, which tells a start which step is the newest.
 #pragma once
 
 #include <atomic>
@@ -75,13 +79,15 @@ class Compactor {
   void set_limits(const Limits& limits);
   bool is_due();  // the log has grown enough for a compaction, or the disk needs one
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
-  std::string obstacle();                   // why the compaction waits (G7); empty: it does not
-  CompactionWalk& walk() { return walk_; }  // the caller must hold a shard
+  std::string obstacle();  // why the compaction waits (G7); empty: it does not
+  void note_swap(uint32_t serial) { last_swap_.store(serial); }  // that file has a SWAPDB
+  CompactionWalk& walk() { return walk_; }                       // the caller must hold a shard
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
   // Requests a compaction. If one is running, another follows it. Returns the number of this
   // request.
   uint64_t begin(Kind kind = Kind::kFull);
+  void begin_step(uint64_t bytes);  // as AppendOnlyLog::begin_compaction_step()
   // Whether a compaction has ended that began after the request.
   bool has_served(uint64_t request) const { return served_.load() >= request; }
   void cancel();  // the log is turned off
@@ -96,6 +102,7 @@ class Compactor {
   static constexpr uint64_t kNoIncarnation = UINT64_MAX;
   enum class Outcome : uint8_t {
     kEnded,
+    kStepped,  // one step of G11 has ended
     kAborted,
     kKeptFilesFailed,
     kNoRoom,         // it has copied nothing
@@ -115,6 +122,7 @@ class Compactor {
     std::set<FileName> chosen;
     uint64_t copies = 0;             // bytes
     std::optional<Outcome> refusal;  // why the compaction does not begin
+    uint32_t step_from = 0;          // a serial; 0: it is no step
   };
   // How things stood when a compaction last lacked room, or left the disk low.
   struct Setback {
@@ -136,6 +144,7 @@ class Compactor {
   // -- compactor_run.cc: one compaction
   Outcome full_compaction();
   Outcome generational_compaction(bool reclaims);
+  Outcome single_step(uint64_t bytes);
   Outcome copy_and_mark(const Survey& seen, const std::optional<RoomPlan>& plan);
   bool survey();
   std::optional<LogWriter::Compaction> begin_walk(Kind kind);
@@ -166,7 +175,10 @@ class Compactor {
   uint64_t room() const;  // bytes that the compaction may still write
   bool has_room_for(uint64_t copies);
   RoomPlan plan_for_room(const Survey& seen, bool reclaims);
-  Outcome reclaim();
+  uint64_t bytes_of_marks(size_t files) const;
+  std::vector<OlderFile> files_on_disk(const Survey& seen, const Inventory& files) const;
+  std::optional<RoomPlan> plan_step(const Survey& seen, uint64_t copies_max) const;
+  Outcome reclaim(bool has_freed = false);
   void give_space_back(Outcome outcome);
   void note_shortage(bool was_asked);
   void note_setback(Outcome outcome, bool was_asked, int64_t took_ms);
@@ -174,7 +186,6 @@ class Compactor {
   bool is_over(const Setback& setback, const DiskReading& disk) const;
   std::optional<bool> is_due_for_room();
   bool is_last_chance() const;
-  bool must_place_changes() const;
 
   Server& server_;
   ChangeFeed& feed_;
@@ -201,6 +212,8 @@ class Compactor {
   // The locations of keys are valid while the writer has this incarnation.
   std::atomic<uint64_t> trusted_incarnation_{kNoIncarnation};
   std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
+  std::atomic<uint32_t> last_swap_{0};     // a serial
+  std::atomic<uint64_t> asked_step_bytes_{0};
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> hurries_{false};
   std::atomic<bool> is_awaited_{false};

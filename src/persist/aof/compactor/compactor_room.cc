@@ -1,4 +1,4 @@
-// The compactor on a disk that is short of space (G8 to G10 in compactor.h).
+// The compactor on a disk that is short of space (G8 to G11 in compactor.h).
 #include <algorithm>
 #include <utility>
 
@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kGainBytesMin = 64 << 10;   // less is not worth two walks and their new files
 constexpr uint64_t kOverheadBytes = 32 << 10;  // the blocks of a compaction's new files
 constexpr uint64_t kMarksRecordBytes = 48;     // without its bits
-constexpr int kReclaimRoundsMax = 32;          // the room grows with each round
+constexpr uint64_t kReclaimRoundsMax = 32;     // the room grows with each round
 constexpr int64_t kSetbackPauseMsMax = 60'000;
 constexpr int64_t kSetbackPatienceMs = 10'000;  // then any change is reason enough to try again
 
@@ -21,6 +21,11 @@ uint64_t above(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, 
 
 // An eighth more covers the error of an estimate.
 uint64_t room_needed_for(uint64_t copies) { return copies + copies / 8 + kOverheadBytes; }
+
+// Whether a start reads all of this file, and not only its marked records.
+bool is_replayed(const OlderFile& file, const Inventory& files) {
+  return file.name.kind == FileHeader::Kind::kLog && file.name.number >= files.from;
+}
 
 }  // namespace
 
@@ -57,17 +62,34 @@ bool Compactor::has_room_for(uint64_t copies) {
   return room() >= needed_;
 }
 
+uint64_t Compactor::bytes_of_marks(size_t files) const {
+  const uint64_t keys = server_.sums.sizes().keys;
+  return std::min<uint64_t>(files * server_.shards.size(), keys) * kMarksRecordBytes + keys / 2;
+}
+
+// The same as older_files(), but it asks the disk which ones a backup shares. The files before `from`
+// come first, and then the stream in its order.
+std::vector<OlderFile> Compactor::files_on_disk(const Survey& seen, const Inventory& files) const {
+  std::vector<OlderFile> older = older_files(seen, files, seen.serial);
+  for (OlderFile& file : older) {
+    file.is_shared =
+        is_shared_file(files.directory + "/" + file_name(file.name.number, file.name.kind));
+  }
+  std::ranges::stable_sort(older, {},
+                           [&](const OlderFile& file) { return is_replayed(file, files); });
+  return older;
+}
+
 // Chooses as many files as the room allows. REQUIRES: `seen` is a survey.
 Compactor::RoomPlan Compactor::plan_for_room(const Survey& seen, bool reclaims) {
   const Inventory files = writer_.inventory();
-  std::vector<OlderFile> older = older_files(seen, files, seen.serial);
-  const uint64_t keys = server_.sums.sizes().keys;
-  const uint64_t marks_records = std::min<uint64_t>(older.size() * server_.shards.size(), keys);
-  RoomPlan plan{.copies = seen.unplaced + marks_records * kMarksRecordBytes + keys / 2};
+  std::vector<OlderFile> older = files_on_disk(seen, files);
+  RoomPlan plan{.copies = seen.unplaced + bytes_of_marks(older.size())};
 
-  std::erase_if(older, [&](const OlderFile& file) {
-    return is_shared_file(files.directory + "/" + file_name(file.name.number, file.name.kind));
-  });
+  uint64_t shared_garbage = 0;
+  for (const OlderFile& file : older)
+    shared_garbage += file.is_shared ? above(file.bytes, file.living + file.changed) : 0;
+  std::erase_if(older, [](const OlderFile& file) { return file.is_shared; });
   const uint64_t garbage = above(files.bytes(), seen.living);
   const uint64_t tolerated = reclaims ? seen.living / 16 : room_for_garbage(seen.living);
   uint64_t excess = above(garbage, tolerated);
@@ -90,23 +112,51 @@ Compactor::RoomPlan Compactor::plan_for_room(const Survey& seen, bool reclaims) 
   needed_ = room_needed_for(pays ? plan.copies : plan.copies + stream_.file_bytes());
   const bool has_garbage = garbage > tolerated + kGainBytesMin;
   plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;
-  return plan;
+  if (garbage <= shared_garbage + tolerated + kGainBytesMin) return plan;
+  // Clients that are still served get half of the room.
+  return plan_step(seen, is_disk_low_ ? copies_max : copies_max / 2).value_or(plan);
+}
+
+// G11. Nothing: no step gets any further. REQUIRES: `seen` is a survey.
+std::optional<Compactor::RoomPlan> Compactor::plan_step(const Survey& seen,
+                                                        uint64_t copies_max) const {
+  const Inventory files = writer_.inventory();
+  const std::vector<OlderFile> older = files_on_disk(seen, files);
+  uint64_t homeless = seen.unplaced;  // bytes of the values that have no location
+  for (const OlderFile& file : older) homeless = above(homeless, file.changed);
+  const uint64_t overhead = homeless + bytes_of_marks(older.size());
+  if (overhead > copies_max) return std::nullopt;
+  CompactionStep step = choose_step(older, copies_max - overhead);
+  const bool gains = step.freed >= step.cost + overhead + kGainBytesMin;
+  if (step.placed == 0 && !gains) return std::nullopt;
+
+  const auto first_left =
+      std::find_if(older.begin() + static_cast<ptrdiff_t>(step.passed), older.end(),
+                   [&](const OlderFile& file) { return is_replayed(file, files); });
+  const uint32_t from =
+      first_left == older.end() ? seen.serial : files.all().at(first_left->name).serial;
+  if (from != seen.serial && from <= last_swap_.load()) return std::nullopt;
+  return RoomPlan{
+      .chosen = std::move(step.chosen), .copies = overhead + step.cost, .step_from = from};
 }
 
 // ---- getting space back
 
-// G9. Each round frees more than it copies, so the next one has more room.
-Compactor::Outcome Compactor::reclaim() {
+// G9. Each round frees more than it copies, so the next one has more room. A step may free no more,
+// but it passes at least one file.
+Compactor::Outcome Compactor::reclaim(bool has_freed) {
   const bool was_low = writer_.read_disk().is_low();
+  const uint64_t rounds_max = kReclaimRoundsMax + server_.aof.files.load();
   writer_.set_reclaiming(was_low);
   Outcome outcome = Outcome::kEnded;
-  bool has_freed = false;
-  for (int round = 0; round < kReclaimRoundsMax && outcome == Outcome::kEnded; round++) {
+  for (uint64_t round = 0; round < rounds_max && outcome == Outcome::kEnded; round++) {
     decide_on_reserve(was_low && (round == 0 || is_disk_low_) ? 2 : 1);
     const uint64_t before = server_.aof.bytes.load();
     outcome = generational_compaction(true);
+    const bool has_stepped = outcome == Outcome::kStepped;
+    if (has_stepped) outcome = Outcome::kEnded;
     has_freed |= outcome == Outcome::kEnded;
-    if (server_.aof.bytes.load() >= before) break;
+    if (!has_stepped && server_.aof.bytes.load() >= before) break;
   }
   writer_.set_reclaiming(false);
   const bool is_enough = outcome == Outcome::kNothingToFree ||
@@ -194,16 +244,6 @@ bool Compactor::is_last_chance() const {
   if (spare >= bytes * 3 / 2) return false;
   const uint64_t living = estimate_living();
   return spare < living * 3 / 2 && above(bytes, living) >= std::max(living / 4, kGainBytesMin);
-}
-
-// No file can go before all changed values are copied, even if the log has no garbage yet. So a
-// tight disk copies them in steps, while they still fit. Deletions then free space at once.
-bool Compactor::must_place_changes() const {
-  const DiskReading disk = writer_.last_disk_reading();
-  const uint64_t spare = above(disk.free, disk.reserve());
-  const uint64_t step = std::max({spare / 4, disk.reserve() / 8, kGainBytesMin});
-  const auto newer = static_cast<int64_t>(changes() - changes_seen_.load());
-  return newer >= static_cast<int64_t>(step) && spare < 2 * estimate_living();
 }
 
 }  // namespace cobnut::aof

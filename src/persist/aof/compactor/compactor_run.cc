@@ -42,6 +42,23 @@ void note_far_behind(const LogLocations& locations, std::set<FileName>& files) {
   }
 }
 
+std::set<FileName> names_of(const Inventory& files) {
+  std::set<FileName> names;
+  for (const auto& [name, file] : files.all()) names.insert(name);
+  return names;
+}
+
+// Returns the serial of the file in which the marks begin; 0: there are none.
+uint32_t append_marks_of(LiveRecords& live_records, LogStream& stream) {
+  uint32_t first = 0;
+  live_records.write_marks([&](Bytes records) {
+    uint32_t serial = 0;
+    stream.append(records, wall_clock_ms(), FrameHeader::kCompactor, 0, &serial);
+    if (first == 0) first = serial;
+  });
+  return first;
+}
+
 }  // namespace
 
 // Throttles the compaction (G5), and watches its room on the disk (G8).
@@ -170,9 +187,20 @@ Compactor::Outcome Compactor::generational_compaction(bool reclaims) {
   return plan.refusal ? *plan.refusal : copy_and_mark(seen, plan);
 }
 
+Compactor::Outcome Compactor::single_step(uint64_t bytes) {
+  if (!survey()) return Outcome::kAborted;
+  const Survey seen = *std::exchange(seen_, std::nullopt);
+  const std::optional<RoomPlan> plan = plan_step(seen, bytes);
+  if (!plan) return Outcome::kNothingToFree;
+  const Outcome outcome = copy_and_mark(seen, plan);
+  return outcome == Outcome::kStepped ? Outcome::kEnded : outcome;
+}
+
 Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
                                             const std::optional<RoomPlan>& plan) {
-  stream_.need_format(kSecondFormat);
+  const bool is_step = plan && plan->step_from != 0;
+  const uint32_t from = is_step ? plan->step_from : seen.serial;
+  stream_.need_format(is_step ? kStepFormat : kSecondFormat);
   const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kGenerational);
   if (!compaction) return Outcome::kAborted;
   Pace pace(*this, plan ? plan->copies : estimate_living());
@@ -181,7 +209,9 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
 
   std::set<FileName> chosen = plan ? plan->chosen : choose(seen, *files, compaction->serial);
   add_far_behind(seen, *files, chosen);
-  LiveRecords live_records(*files, seen.serial, server_.shards.size(), chosen, seen.fresh);
+  const bool keeps_from = is_step && files->number_of(from) == files->from;
+  LiveRecords live_records(*files, from, server_.shards.size(), chosen,
+                           keeps_from ? names_of(*files) : seen.fresh);
   KeptFiles kept(*files, stream_.file_bytes(), next_kept_, server_.aof);
   if (!walk_keys({&live_records, may_keep_ ? &kept : nullptr, previous_began_ms_}, pace) ||
       !copy_the_rest(pace))
@@ -193,12 +223,9 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
     return Outcome::kKeptFilesFailed;
   }
 
-  LogWriter::CompactionResult result{.from = seen.serial, .marked = live_records.marked_files()};
-  live_records.write_marks([&](Bytes records) {
-    uint32_t serial = 0;
-    stream_.append(records, wall_clock_ms(), FrameHeader::kCompactor, 0, &serial);
-    if (result.marks == 0) result.marks = serial;
-  });
+  LogWriter::CompactionResult result{.from = from, .marked = live_records.marked_files()};
+  result.marks = append_marks_of(live_records, stream_);
+  if (is_step && result.marks == 0) result.marks = compaction->serial;  // G11
   std::set<FileName> fresh;
   for (const auto& [number, file] : *made) {
     result.kept[number] = file.bytes;
@@ -206,6 +233,7 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
   }
   note_ages(*files, chosen, *made);
   if (!end_compaction(*compaction, std::move(result), pace)) return Outcome::kAborted;
+  if (is_step) return Outcome::kStepped;
   seen_.emplace(
       Survey{compaction->serial, std::move(live_records), walk_.counts().living, std::move(fresh)});
   return Outcome::kEnded;
@@ -281,7 +309,7 @@ std::vector<OlderFile> Compactor::older_files(const Survey& seen, const Inventor
     if (seen.fresh.contains(name)) continue;
     const uint32_t youngest = youngest_in(name, file);
     older.push_back({name, file.bytes, counted->second.living, counted->second.cost,
-                     serial - std::min(serial, youngest)});
+                     serial - std::min(serial, youngest), counted->second.changed});
   }
   return older;
 }

@@ -14,6 +14,10 @@ uint64_t garbage_of(const OlderFile& file) {
   return file.bytes - std::min(file.bytes, file.living);
 }
 
+bool has_enough_garbage(const OlderFile& file) {
+  return garbage_of(file) * 100 >= file.bytes * kGarbageLeastPercent;
+}
+
 double benefit_of(const OlderFile& file) {
   return static_cast<double>(garbage_of(file)) / static_cast<double>(file.cost + 1) *
          (static_cast<double>(file.age) + 1);
@@ -31,7 +35,7 @@ std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess, u
   std::set<FileName> chosen;
   uint64_t freed = 0;
   for (const OlderFile& file : files) {
-    const bool pays = garbage_of(file) * 100 >= file.bytes * kGarbageLeastPercent;
+    const bool pays = has_enough_garbage(file);
     if (!(pays && freed < excess) && !(merges && is_small(file))) continue;
     if (file.cost > cost_max) continue;
     cost_max -= file.cost;
@@ -39,6 +43,22 @@ std::set<FileName> choose_files(std::vector<OlderFile> files, uint64_t excess, u
     freed += garbage_of(file);
   }
   return chosen;
+}
+
+CompactionStep choose_step(std::span<const OlderFile> files, uint64_t cost_max) {
+  CompactionStep step;
+  for (const OlderFile& file : files) {
+    const uint64_t cost = file.cost + file.changed;
+    const bool can_go = !file.is_shared && step.cost + cost <= cost_max;
+    if (file.changed != 0 && !can_go) break;
+    step.passed++;
+    if (!can_go || (file.changed == 0 && !has_enough_garbage(file))) continue;
+    step.chosen.insert(file.name);
+    step.cost += cost;
+    step.placed += file.changed;
+    step.freed += file.bytes;
+  }
+  return step;
 }
 
 }  // namespace cobnut::aof

@@ -55,5 +55,39 @@ TEST_CASE("file choice: small files are merged when there are many") {
   CHECK(choose_files(files, 0, 1000).size() == 17);
 }
 
+OlderFile with_changes(uint32_t number, uint64_t living, uint64_t changed) {
+  OlderFile file = older(number, living, 5);
+  file.changed = changed;
+  return file;
+}
+
+TEST_CASE("step: it stops at the first file whose changed values do not fit") {
+  const std::vector<OlderFile> files = {with_changes(1, 100, 500), with_changes(2, 0, 900),
+                                        with_changes(3, 0, 10)};
+  CHECK(choose_step(files, 599).passed == 0);
+  const CompactionStep step = choose_step(files, 1499);
+  CHECK(step.passed == 1);
+  CHECK(step.chosen == std::set{files[0].name});
+  CHECK(step.cost == 600);
+  CHECK(step.placed == 500);
+  CHECK(step.freed == 1000);
+  CHECK(choose_step(files, 1510).passed == 3);
+}
+
+TEST_CASE("step: a file without changed values never stops it, and goes only for its garbage") {
+  const std::vector<OlderFile> files = {older(1, 990, 5), older(2, 900, 5), older(3, 200, 5)};
+  const CompactionStep step = choose_step(files, 500);
+  CHECK(step.passed == 3);
+  CHECK(step.chosen == std::set{files[2].name});
+}
+
+TEST_CASE("step: it copies nothing from a file that a backup shares") {
+  std::vector<OlderFile> files = {older(1, 100, 5), with_changes(2, 0, 100)};
+  for (OlderFile& file : files) file.is_shared = true;
+  const CompactionStep step = choose_step(files, 99'999);
+  CHECK(step.passed == 1);
+  CHECK(step.chosen.empty());
+}
+
 }  // namespace
 }  // namespace cobnut::aof

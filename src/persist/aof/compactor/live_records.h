@@ -26,7 +26,7 @@ class LiveRecords {
   enum class Fate : uint8_t {
     kInStream,  // a start reads all of it
     kStays,     // a start reads its marked records
-    kFresh,     // the same, and it is new, so it has the values as of `from`
+    kFresh,     // the same, and they are the values as of `from`, also of changed keys
     kChosen,    // it goes, so its living values are copied
   };
   // The marks of one shard in one file.
@@ -45,8 +45,8 @@ class LiveRecords {
   };
   struct File {
     Fate fate = Fate::kInStream;
-    uint64_t living = 0, cost = 0;  // as in OlderFile
-    Marks marks;                    // for the shard that is being walked
+    uint64_t living = 0, cost = 0, changed = 0;  // as in OlderFile
+    Marks marks;                                 // for the shard that is being walked
     // The marks of earlier shards, encoded. Records take far less memory than Marks do.
     std::string mark_records;
   };

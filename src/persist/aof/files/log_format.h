@@ -36,7 +36,9 @@
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
 // with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
 // producers or released entries. Format 7 adds the suggestions of FT.SUGADD, and the synonyms in
-// the group record of a search index. Format 8 adds Record::Kind::kPiece.
+// the group record of a search index. Format 8 adds Record::Kind::kPiece, and the steps of a
+// compaction: `from` may lie within a copy in parts or pieces, and it may equal that of the
+// compaction before. Then the higher `marks` tells the newer one.
 #pragma once
 
 #include <algorithm>
@@ -57,6 +59,7 @@ constexpr uint16_t kOutboxFormat = 3;
 constexpr uint16_t kRenameFormat = 3;
 constexpr uint16_t kMapTtlFormat = 4;
 constexpr uint16_t kPieceFormat = 8;
+constexpr uint16_t kStepFormat = 8;
 // The newest format that this server knows. Each format without a name here is a row of
 // kFeatureRows.
 constexpr uint16_t kFormat = std::max(kPieceFormat, kFeatures.rows().back().log_format);

@@ -40,6 +40,7 @@ class Inventory {
 
   std::string directory;  // its path
   uint64_t log_id = 0;    // as the newest file's header says
+  uint32_t from = 0;      // the same, or as the newest compaction says
 
  private:
   std::map<FileName, File> files_;

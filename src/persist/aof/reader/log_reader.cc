@@ -302,7 +302,8 @@ Status LogReader::find_newest_compaction(const std::vector<StoredFile>& there, s
     do {
       while (reader.next(&frame)) {
         has_frames = true;
-        if (const CompactionEnd compaction = compaction_in(frame); compaction.from > from_) {
+        if (const CompactionEnd compaction = compaction_in(frame);
+            compaction > newest_compaction()) {
           from_ = compaction.from;
           marks_ = compaction.marks;
         }
@@ -391,7 +392,7 @@ Status LogReader::read_frames(const StoredFile& file, bool may_be_torn, CheckedF
   for (;;) {
     for (FileFrame frame; reader.next(&frame);) {
       checked->frames.push_back(frame);
-      has_compaction_ = has_compaction_ || compaction_in(frame).from == from_;
+      has_compaction_ = has_compaction_ || compaction_in(frame) == newest_compaction();
     }
     end_offset_ = reader.offset();
     if (reader.problem().empty() && file.bytes >= known) return Ok{};

@@ -71,10 +71,11 @@ class FrameReader {
 };
 
 // The record that ends a compaction. Its fields are those of FileHeader. `from` is 0 if the frame
-// has no such record.
+// has no such record. A later compaction compares greater.
 struct CompactionEnd {
   uint32_t from = 0;
   uint32_t marks = 0;
+  auto operator<=>(const CompactionEnd&) const = default;
 };
 CompactionEnd compaction_in(const FileFrame& frame);
 
@@ -135,6 +136,7 @@ class LogReader {
   uint64_t log_id() const { return log_id_; }
   uint32_t from() const { return from_; }    // as in FileHeader, for the newest compaction
   uint32_t marks() const { return marks_; }  // the same
+  CompactionEnd newest_compaction() const { return {from_, marks_}; }
   std::string path_of(uint32_t number) const;
   // The files that were found under their provisional names and follow without a gap, in order.
   const std::vector<uint32_t>& provisional() const { return provisional_; }

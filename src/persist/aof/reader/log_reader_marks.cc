@@ -43,7 +43,7 @@ Status LogReader::read_marks(const std::vector<StoredFile>& there) {
     FrameReader reader(file.header, (*bytes)->bytes());
     do {
       for (FileFrame frame; reader.next(&frame);) {
-        if (compaction_in(frame).from == from_) return Ok{};
+        if (compaction_in(frame) == newest_compaction()) return Ok{};
         if (is_copy(frame)) take_marks(frame);
       }
     } while (!reader.problem().empty() && reader.skip());

@@ -216,11 +216,12 @@ const Entry* LogApplier::stub_needed_by(const Item& item) {
 Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const Record& record = item.record;
   if (record.kind == Record::Kind::kCompaction) {
-    whole_ = whole_ || record.from == reader_.from();
+    whole_ = whole_ || CompactionEnd{record.from, record.marks} == reader_.newest_compaction();
     return Ok{};
   }
   if (record.kind == Record::Kind::kPiece) return apply_piece(file, item);
   if (record.kind != Record::Kind::kPart) parts_.note(record);
+  if (item.home == nullptr && record.is_swap()) last_swap_ = file.number;
   if (pieces_.has_open_copies()) note_for_pieces(file, item);
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_ignores_expiry((item.frame->header.flags & FrameHeader::kBeforeAllExpiry) != 0);
@@ -312,7 +313,8 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
   const int db = item.record.db;
   if (Status known = check_database(db, home.databases()); !known.ok())
     return Error{file.path + ": " + known.error()};
-  auto added = pieces_.add(item.record, home, needs_copies(file));
+  const bool may_lack_opening = file.marks == nullptr;  // a step may put `from` within a copy
+  auto added = pieces_.add(item.record, home, needs_copies(file), may_lack_opening);
   if (!added.ok()) return judge(file, *item.frame, Error{added.error()});
   if (*added == nullptr) return Ok{};
   PiecedValue& value = **added;

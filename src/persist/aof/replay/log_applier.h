@@ -38,7 +38,8 @@ class LogApplier {
   Status apply(const SortedFile& sorted);
   void end();  // sets the shards' clocks to the present, so keys can expire
 
-  uint64_t failures() const { return failures_; }  // records that were skipped
+  uint64_t failures() const { return failures_; }    // records that were skipped
+  uint32_t last_swap() const { return last_swap_; }  // as in LoadedLog
   // Records that delete the keys which end() has dropped, because the log has only some of their
   // parts. The log needs them before any other change, or the next start would find those parts.
   const std::string& removals() const { return removals_; }
@@ -92,6 +93,7 @@ class LogApplier {
   bool expires_ = true;         // what DEBUG SET-ACTIVE-EXPIRE said before
   int64_t began_ms_ = 0;  // Unix time of begin(), at which the clocks of the shards stand still
   uint64_t failures_ = 0;
+  uint32_t last_swap_ = 0;
   std::string removals_;
   Item batch_[kBatch];
   size_t batch_size_ = 0;

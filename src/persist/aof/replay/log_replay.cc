@@ -157,6 +157,9 @@ Status LogReplay::finish() {
   return has_failed() ? Status(Error{error_}) : Ok{};
 }
 
+// Each applier sees all records that have no key.
+uint32_t LogReplay::last_swap() const { return parts_.front()->applier.last_swap(); }
+
 uint64_t LogReplay::failures() const {
   uint64_t failures = 0;
   for (const std::unique_ptr<Part>& part : parts_) failures += part->applier.failures();

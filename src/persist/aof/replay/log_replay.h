@@ -41,6 +41,7 @@ class LogReplay {
   // Waits until all files are applied. The shards then have the present time, and stay locked until
   // this object is destroyed.
   Status finish();
+  uint32_t last_swap() const;    // as in LoadedLog. REQUIRES: finish() has returned
   uint64_t failures() const;     // skipped records. REQUIRES: finish() has returned
   std::string removals() const;  // LogApplier::removals(). REQUIRES: the same
 

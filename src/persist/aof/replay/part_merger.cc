@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "base/text.h"
 #include "base/xxh3.h"
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
@@ -193,8 +192,7 @@ void PartMerger::follow(const Record& record) {
     if (record.kind == Record::Kind::kValue ||
         (record.flags & (Record::kMade | Record::kGone)) != 0)
       unfinished_.erase({record.db, std::string(record.key_name())});
-  } else if (record.kind == Record::Kind::kCommand && record.argv.size() == 3 &&
-             equal_ignore_case(record.argv[0], "swapdb")) {
+  } else if (record.is_swap()) {
     const auto a = static_cast<int>(parse_int(record.argv[1]).value_or(0));
     const auto b = static_cast<int>(parse_int(record.argv[2]).value_or(0));
     Names swapped;

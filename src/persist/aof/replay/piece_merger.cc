@@ -80,7 +80,7 @@ Status PiecedValue::take_changes(const Apply& apply) {
 // ---- all values
 
 Result<std::unique_ptr<PiecedValue>> PieceMerger::add(const Record& record, const Keyspace& home,
-                                                      bool is_needed) {
+                                                      bool is_needed, bool may_lack_opening) {
   using Step = PieceContent::Step;
   const PieceContent piece = *piece_in(record);
   if (piece.step == Step::kOpen) open_[&home] = std::make_unique<PiecedValue>(record, piece.copy);
@@ -91,7 +91,7 @@ Result<std::unique_ptr<PiecedValue>> PieceMerger::add(const Record& record, cons
     if (Status added = open->second->add(piece); !added.ok()) return Error{added.error()};
   }
   std::unique_ptr<PiecedValue> closed;
-  if (piece.step != Step::kClose) return closed;
+  if (piece.step != Step::kClose || (!is_open && may_lack_opening)) return closed;
   if (is_open) closed = std::move(open_.extract(open).mapped());
   if (closed != nullptr && !closed->has_all(piece.count)) closed.reset();
   if (closed == nullptr && is_needed) return Error{"some pieces of a value are missing"};

@@ -77,8 +77,9 @@ class PieceMerger {
  public:
   // Takes a record of Kind::kPiece. Returns the value if the record closes a complete copy, and
   // otherwise nullptr. `is_needed`: the key may lack its value, so an incomplete copy is an error.
+  // `may_lack_opening`: a copy whose opening was not seen is skipped all the same.
   Result<std::unique_ptr<PiecedValue>> add(const Record& record, const Keyspace& home,
-                                           bool is_needed);
+                                           bool is_needed, bool may_lack_opening);
 
   bool has_open_copies() const { return !open_.empty(); }
   // Call it for every other record that changes one key.

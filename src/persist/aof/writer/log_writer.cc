@@ -328,6 +328,7 @@ void LogWriter::publish_files() {
   const MutexLock guard(mutex_);
   has_file_ = file_ != nullptr;
   published_ = files_;
+  published_.from = next_.from;
 }
 
 // Commands that write go on, if only to be refused.
