@@ -24,14 +24,14 @@ endif()
 
 # The layers of src/LAYERS.md in three parts: what both programs use, the keys and values, and the rest of the server.
 file(GLOB types CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src src/types/*)
-set(BASE_FOLDERS base memory resp)
+set(BASE_FOLDERS base memory store_protocol resp)
 set(DATA_FOLDERS compression tier keyspace ${types} rdb)
 set(SERVER_FOLDERS io config metrics acl shard search command_api peer clients server_state executor net persist
     replication store cluster archive search_service script commands http sentinel main)
 cobnut_product_files(BASE_FILES ${BASE_FOLDERS})
 cobnut_product_files(DATA_FILES ${DATA_FOLDERS})
 cobnut_product_files(SERVER_FILES ${SERVER_FOLDERS})
-cobnut_product_files(STORE_DRIVER_FILES store_drivers)
+cobnut_product_files(STORE_PROGRAM_FILES store_program)
 
 file(GLOB console_files CONFIGURE_DEPENDS src/http/console/*)
 add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/embed.cmake
@@ -40,7 +40,7 @@ add_custom_command(OUTPUT console_files.cc DEPENDS ${console_files} src/http/emb
 add_library(console_files STATIC console_files.cc)
 
 add_executable(cobnut src/main/main.cc)
-add_executable(cobnut-store src/store_drivers/main.cc)
+add_executable(cobnut-store src/store_program/main.cc)
 add_custom_target(programs)  # the server starts the cobnut-store in its own directory
 add_dependencies(programs cobnut cobnut-store)
 
@@ -48,16 +48,16 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" 
   include(tools/cmake/release.cmake)
 else()
   target_link_libraries(cobnut PRIVATE server)
-  target_link_libraries(cobnut-store PRIVATE store_drivers base)
+  target_link_libraries(cobnut-store PRIVATE store_program base)
   add_dependencies(cobnut cobnut-store)
 endif()
 
 # Ninja compiles this after the server's files. It then uses the cores that are idle while the server is linked.
-cobnut_part(store_drivers STATIC ${STORE_DRIVER_FILES})
+cobnut_part(store_program STATIC ${STORE_PROGRAM_FILES})
 if(NOT DEV)
-  target_compile_options(store_drivers PRIVATE -O1 ${WITHOUT_SLOW_PASSES})  # it mostly waits for a database
+  target_compile_options(store_program PRIVATE -O1 ${WITHOUT_SLOW_PASSES})  # it mostly waits for a database
 endif()
-target_link_libraries(store_drivers INTERFACE store_libraries)
+target_link_libraries(store_program INTERFACE store_libraries)
 
 if(BUILD_TESTING)
   include(tools/cmake/benches.cmake)

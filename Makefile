@@ -128,8 +128,8 @@ check-paths:
 install-files: check-paths
 	@install -D -m 755 "$(PROGRAM)" "$$ROOT/bin/cobnut"
 	@install -D -m 755 "$$(dirname "$(PROGRAM)")/cobnut-store" "$$ROOT/bin/cobnut-store"
-	@install -D -m 644 src/store_drivers/store.h "$$ROOT/include/cobnut/store.h"
-	@install -D -m 644 src/store_drivers/file_store.c "$$ROOT/share/doc/cobnut/file_store.c"
+	@install -D -m 644 src/store_program/store.h "$$ROOT/include/cobnut/store.h"
+	@install -D -m 644 src/store_program/file_store.c "$$ROOT/share/doc/cobnut/file_store.c"
 	@install -D -m 644 conf/cobnut.1 "$$ROOT/share/man/man1/cobnut.1"
 	@install -D -m 644 conf/cobnut.bash "$$ROOT/share/bash-completion/completions/cobnut"
 	@install -D -m 644 conf/reference.toml "$$ROOT/share/doc/cobnut/reference.toml"

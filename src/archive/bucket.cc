@@ -12,11 +12,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/bucket_protocol.h"
 #include "base/mutex.h"
 #include "base/numbers.h"
 #include "config/options.h"
 #include "store/child_program.h"
+#include "store_protocol/bucket_protocol.h"
 
 namespace cobnut::archive {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/decimal.h"
 #include "base/numbers.h"
-#include "base/store_protocol.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 

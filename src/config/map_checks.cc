@@ -1,12 +1,12 @@
 // Whether maps fit the other options of the server.
 #include <algorithm>
 
-#include "base/header_lines.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/failover_options.h"
 #include "config/map_fields.h"
 #include "config/tier_checks.h"
+#include "store_protocol/header_lines.h"
 
 namespace cobnut {
 namespace {

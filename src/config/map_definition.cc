@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "base/sql_names.h"
+#include "store_protocol/sql_names.h"
 
 namespace cobnut {
 

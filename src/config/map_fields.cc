@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <array>
 
-#include "base/header_lines.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/durations.h"
+#include "store_protocol/header_lines.h"
 
 namespace cobnut {
 namespace {

@@ -4,11 +4,11 @@
 #include <iterator>
 #include <utility>
 
-#include "base/store_protocol.h"
 #include "base/text.h"
 #include "config/map_fields.h"
 #include "server_state/mirror.h"
 #include "server_state/server.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 namespace {

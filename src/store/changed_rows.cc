@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "base/cell_equality.h"
 #include "base/decimal.h"
+#include "store_protocol/cell_equality.h"
 
 namespace cobnut::store {
 namespace {

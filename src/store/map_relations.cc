@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/store_protocol.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/log.h"
-#include "base/store_protocol.h"
 #include "base/text.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/numbers.h"
-#include "base/store_protocol.h"
+#include "store_protocol/store_protocol.h"
 #include "types/json/pack.h"
 
 namespace cobnut::store {

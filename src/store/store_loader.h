@@ -7,8 +7,8 @@
 #include <deque>
 #include <vector>
 
-#include "base/store_protocol.h"
 #include "store/store_context.h"
+#include "store_protocol/store_protocol.h"
 #include "tier/state.h"
 
 namespace cobnut::store {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/store_protocol.h"
 #include "server_state/cluster.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {

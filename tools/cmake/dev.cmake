@@ -22,7 +22,7 @@ endif()
 
 # Each source gets the first of these that it includes anyway, or else only the standard headers. So an edit of a header
 # compiles no source that does not include it.
-set(PRECOMPILED server_state/server.h command_api/command.h keyspace/keyspace.h cluster/bus_step.h store_drivers/driver.h
+set(PRECOMPILED server_state/server.h command_api/command.h keyspace/keyspace.h cluster/bus_step.h store_program/driver.h
     config/options.h keyspace/values/collection.h search/query/parse.h search/segment/segment.h)
 set(common_headers ${STANDARD_HEADERS} <unordered_set>)
 list(REMOVE_ITEM common_headers <chrono> <thread> <variant>)

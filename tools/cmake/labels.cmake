@@ -14,8 +14,8 @@ function(cobnut_label label)
   endforeach()
 endfunction()
 
-set(smoke_units base memory resp compression keyspace rdb types_bitmap types_bloom types_hash types_hyperloglog
-    types_json types_list types_listpack types_member_table types_set types_stream types_string types_zset)
+set(smoke_units base memory store_protocol resp compression keyspace rdb types_bitmap types_bloom types_hash
+    types_hyperloglog types_json types_list types_listpack types_member_table types_set types_stream types_string types_zset)
 cobnut_label(smoke ${smoke_units})
 add_dependencies(smoke_tests programs preloads)
 
@@ -26,7 +26,7 @@ set(many_threads log_snapshot_test blocking_test ending_test observe_test pubsub
 set(races atomicity_test starvation_test linearizable_test master_stream_test script_shards_test)
 set(tsan_units base shard shard_yield tier)
 # The types meet the address sanitizer in their fuzz targets, in differ_briefly and in the suite `types`.
-set(asan_units ${fuzz_smokes} acl base memory search tier)
+set(asan_units ${fuzz_smokes} acl base memory store_protocol search tier)
 cobnut_label(quick_tsan ${tsan_units} ${many_threads} ${races})
 cobnut_label(quick_asan ${asan_units} ${many_threads} configuration_test aof_import_test kept_logs_test lifecycle_test
              log_disk_test long_words_test protocol_test random_bytes_test records_test resp3_test security_test)

@@ -73,4 +73,4 @@ endfunction()
 
 set(RELEASE_SERVER hot_base hot warm cold console_files server_libraries)
 cobnut_link_release(cobnut ${RELEASE_SERVER})
-cobnut_link_release(cobnut-store hot_base store_drivers)
+cobnut_link_release(cobnut-store hot_base store_program)

@@ -91,7 +91,7 @@ endfunction()
 cobnut_folder_tests(FOLDERS ${BASE_FOLDERS} DEPS base)
 cobnut_folder_tests(FOLDERS ${DATA_FOLDERS} DEPS data)
 cobnut_folder_tests(FOLDERS ${SERVER_FOLDERS} DEPS server)
-cobnut_folder_tests(FOLDERS store_drivers DEPS store_drivers base)
+cobnut_folder_tests(FOLDERS store_program DEPS store_program base)
 cobnut_unit_test(linearizability SOURCES tests/support/linearizability_test.cc DEPS linearizability)
 
 if(TARGET lua_cjson)  # which our cjson is compared with

@@ -19,7 +19,7 @@ import mentions
 from layers import LAYERS
 
 RULES = "src/INVARIANTS.md"
-RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_drivers/follow/README.md",
+RULE_PAGES = (RULES, "src/store/README.md", "src/store/FOLLOW.md", "src/store_program/follow/README.md",
               "src/search_service/README.md", "src/tier/README.md", "src/keyspace/hashes/README.md",
               "src/archive/README.md")
 LAYERS_PAGE = "src/LAYERS.md"

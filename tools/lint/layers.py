@@ -11,9 +11,9 @@ import files
 
 LAYERS = [
     ["base"],
-    ["memory"],
+    ["memory", "store_protocol"],
     ["io", "resp", "config", "metrics", "acl", "compression", "tier"],
-    ["keyspace", "store_drivers"],
+    ["keyspace", "store_program"],
     ["types"],
     ["rdb", "search"],
     ["shard"],
@@ -43,7 +43,7 @@ LIBRARIES = [
     (r"sha1\.h", r"src/base/sha1\.cc", "base/sha1.h is for all"),
     (r"lzf\.h", r"src/rdb/.*", "only src/rdb compresses"),
     (r"zstd\.h|zdict\.h", r"src/compression/(dictionary|zstd_frames)\.cc", "only src/compression knows zstd"),
-    (r"simdjson\.h", r"src/(types/json/pack|base/cell_equality|store_drivers/bucket/aws_texts)\.cc",
+    (r"simdjson\.h", r"src/(types/json/pack|store_protocol/cell_equality|store_program/bucket/aws_texts)\.cc",
      "only three files know simdjson"),
     (r"re2/.*", r"src/types/json/path/patterns\.cc", "only types/json/path/patterns.cc knows RE2"),
     (r"libstemmer\.h", r"src/search/text/.*\.cc", "only search/text knows stems"),
@@ -51,9 +51,9 @@ LIBRARIES = [
      "only search/text, letter case and the classes of patterns know Unicode's tables"),
     (r"boost/.*", r"src/base/fiber\.cc", "only base/fiber.cc switches stacks"),
     (r"lua\.hpp", r"src/script/lua\.h", "only src/script knows Lua, by its lua.h"),
-    (r"(libpq-fe|mysql\w*|errmsg|sqlite3)\.h|curl/.*", r"src/store_drivers/.*",
+    (r"(libpq-fe|mysql\w*|errmsg|sqlite3)\.h|curl/.*", r"src/store_program/.*",
      "the server links no driver of a store"),
-    (r"store_drivers/.*", r"src/store_drivers/.*", "cobnut-store is a program of its own"),
+    (r"store_program/.*", r"src/store_program/.*", "cobnut-store is a program of its own"),
     (r"doctest/.*|doctest\.h", TESTS, "doctest is for tests only"),
     (r"toml\+\+/.*|toml\.hpp", r"src/.*", "toml++ is for one file of src"),
 ]

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 import files
 import groups
 
-UNIT = re.compile(r".*/Unity/(hot|hot_base|warm|cold|store_drivers)\.(\d+)\.cc")
+UNIT = re.compile(r".*/Unity/(hot|hot_base|warm|cold|store_program)\.(\d+)\.cc")
 
 
 def groups_by_part(build: str) -> dict[str, list[list[groups.File]]]:

@@ -23,7 +23,7 @@ BANNED_CODE = [
     (r"src/.*", r"\b(strcpy|strcat|sprintf|gets|strtok|alloca)\s*\(", "unbounded or stateful C function"),
     (r"src/.*", r"\baligned_alloc\s*\(", "not every jemalloc replaces it: use base/aligned.h"),
     (r"src/(?!base/).*", r"\brand\s*\(|\bsrand\s*\(|std::random_device", "randomness comes from base/"),
-    (r"src/(?!base/|store_drivers/store\.h).*(?<!_test\.cc)(?<!_fuzz\.cc)",  # users compile store.h without base/
+    (r"src/(?!base/|store_program/store\.h).*(?<!_test\.cc)(?<!_fuzz\.cc)",  # users compile store.h without base/
      r"\b(system_clock|steady_clock|clock_gettime|gettimeofday)\b", "time comes from base/clock.h"),
     (r"src/.*", r"std::source_location|std::views::|std::format\b", "clang 14 (make fuzz) or g++ 12 cannot do it"),
     (r"src/(?!executor/locks/|commands/server/debug_commands\.cc|.*/testing[/.]).*(?<!_test\.cc)",

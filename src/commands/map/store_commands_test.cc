@@ -8,12 +8,12 @@
 #include <string>
 #include <utility>
 
-#include "base/store_protocol.h"
 #include "cluster/runtime/group_data.h"
 #include "commands/testing/test_server.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/testing/test_stores.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::testing {
 namespace {

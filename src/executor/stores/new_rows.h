@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "base/store_protocol.h"
 #include "command_api/key_access.h"
 #include "server_state/server.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 

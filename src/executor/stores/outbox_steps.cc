@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/store_protocol.h"
 #include "executor/stores/outbox_records.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 namespace {

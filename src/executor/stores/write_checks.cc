@@ -7,12 +7,12 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/errors.h"
-#include "base/store_protocol.h"
 #include "base/text.h"
 #include "command_api/changes/effects.h"
 #include "executor/stores/new_rows.h"
 #include "rdb/format.h"
 #include "server_state/stores.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 namespace {

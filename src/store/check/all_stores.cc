@@ -6,12 +6,12 @@
 #include <sstream>
 #include <tuple>
 
-#include "base/store_protocol.h"
 #include "base/text.h"
 #include "store/check/mirror_memory.h"
 #include "store/check/side_effects.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_stream.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {

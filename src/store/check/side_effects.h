@@ -7,8 +7,8 @@
 #include <span>
 #include <string>
 
-#include "base/store_protocol.h"
 #include "config/map_definition.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 struct Server;

@@ -4,12 +4,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/store_protocol.h"
 #include "base/table_size.h"
 #include "base/text.h"
 #include "resp/request_encoder.h"
 #include "store/child_program.h"
 #include "store/store_program.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {

@@ -13,8 +13,9 @@ namespace cobnut::store {
 
 struct StoreCheck {
   enum class Outcome : uint8_t { kGood, kUnavailable, kWrong } outcome;
-  std::string cause;                                 // printable
-  std::map<Bytes, std::vector<std::string>> report;  // by the tags of base/store_protocol.h
+  std::string cause;  // printable
+  std::map<Bytes, std::vector<std::string>>
+      report;  // by the tags of store_protocol/store_protocol.h
 
   std::span<const std::string> all(Bytes tag) const;
   std::string first(Bytes tag) const { return all(tag).empty() ? "" : all(tag).front(); }

@@ -1,4 +1,4 @@
-// The connection on which a store reports its changes (src/store_drivers/follow/README.md). No call
+// The connection on which a store reports its changes (src/store_program/follow/README.md). No call
 // waits for the store, so the follower can drop keys on time while a stream begins or hangs.
 // Owner: one thread.
 #pragma once

@@ -9,7 +9,7 @@ from tests.harness import ROOT, WAIT_SECONDS
 from .fixture import ALL_BYTES, FUTURE_MS, ODD_KEYS, ProgramFixture, fails
 from .streams import ALL, Stream
 
-SOURCES = os.path.join(ROOT, "src", "store_drivers")
+SOURCES = os.path.join(ROOT, "src", "store_program")
 
 
 def compile_program(fixture: ProgramFixture, *words: str) -> str:

@@ -1,0 +1,140 @@
+#ifdef COBNUT_HAS_HTTP
+
+#include "store_program/bucket/credential_chain.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/clock.h"
+#include "store_program/bucket/location.h"
+#include "store_program/bucket/whole_file.h"
+
+namespace cobnut::store_program::bucket {
+namespace {
+
+constexpr size_t kSecretFileBytesMax = 1 << 20;
+constexpr int64_t kRenewalMsLeast = 1'000, kRenewalMsMax = 3'600'000;
+constexpr int64_t kAssumedLifeMs = 600'000;  // if the service names no expiration
+constexpr char kContainerHost[] = "http://169.254.170.2",
+               kInstanceHost[] = "http://169.254.169.254";
+
+Result<Credentials> from_source(const std::string& source, Result<Credentials> credentials) {
+  if (credentials) return credentials;
+  return Error{"no credentials from " + source + ": " + credentials.error()};
+}
+
+Result<std::string> read_token(const std::string& path) {
+  std::string text;
+  if (const int error = read_whole_file(path, kSecretFileBytesMax, text))
+    return Error{path + ": " + strerror(error)};
+  return std::string(without_space_around(text));
+}
+
+Result<std::string> fetch_text(WebClient& web, const WebRequest& request) {
+  Result<WebResponse> response = web.send(request);
+  if (!response) return Error{response.error()};
+  if (!response->is_success()) return Error{response->summary()};
+  return std::string(without_space_around(response->body));
+}
+
+Result<Credentials> file_credentials(const std::string& path) {
+  std::string text;
+  if (const int error = read_whole_file(path, kSecretFileBytesMax, text))
+    return Error{strerror(error)};
+  return parse_credentials_file(text, variable_or({"AWS_PROFILE"}, "default"));
+}
+
+Result<Credentials> web_identity_credentials(WebClient& web, const std::string& token_file,
+                                             const std::string& region) {
+  Result<std::string> token = read_token(token_file);
+  if (!token) return Error{token.error()};
+  const std::string role = variable_or({"AWS_ROLE_ARN"});
+  if (role.empty()) return Error{"AWS_ROLE_ARN is not set"};
+  const std::string form =
+      "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=" + percent_encoded(role) +
+      "&RoleSessionName=" + percent_encoded(variable_or({"AWS_ROLE_SESSION_NAME"}, "cobnut")) +
+      "&WebIdentityToken=" + percent_encoded(*token);
+  const std::string url =
+      variable_or({"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}, amazon_endpoint("sts", region));
+  Result<std::string> xml = fetch_text(web, {.method = "POST", .url = url, .body = form});
+  return xml ? parse_credentials_xml(*xml) : Error{xml.error()};
+}
+
+std::string container_url() {
+  const std::string path = variable_or({"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"});
+  return path.starts_with('/') ? kContainerHost + path
+                               : variable_or({"AWS_CONTAINER_CREDENTIALS_FULL_URI"});
+}
+
+Result<Credentials> container_credentials(WebClient& web, const std::string& url) {
+  const std::string file = variable_or({"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"});
+  Result<std::string> token =
+      file.empty() ? variable_or({"AWS_CONTAINER_AUTHORIZATION_TOKEN"}) : read_token(file);
+  if (!token) return Error{token.error()};
+  if (!fits_header(*token)) return Error{"the authorization token must be one line of ASCII"};
+  WebRequest request{.url = url, .is_local = true};
+  if (!token->empty()) request.headers["authorization"] = *token;
+  Result<std::string> json = fetch_text(web, request);
+  return json ? parse_credentials_json(*json) : Error{json.error()};
+}
+
+// IMDSv2
+Result<Credentials> instance_credentials(WebClient& web) {
+  std::string host = variable_or({"AWS_EC2_METADATA_SERVICE_ENDPOINT"}, kInstanceHost);
+  if (host.ends_with('/')) host.pop_back();
+  Result<std::string> token =
+      fetch_text(web, {.method = "PUT",
+                       .url = host + "/latest/api/token",
+                       .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}},
+                       .body = "",
+                       .is_local = true});
+  if (!token) return Error{token.error()};
+  if (!fits_header(*token)) return Error{"the reply is not a token"};
+  WebRequest request{.url = host + "/latest/meta-data/iam/security-credentials/",
+                     .headers = {{"x-aws-ec2-metadata-token", *token}},
+                     .is_local = true};
+  Result<std::string> role = fetch_text(web, request);
+  if (!role) return Error{"cannot find the role: " + role.error()};
+  request.url += percent_encoded(*role, "+=,@");
+  Result<std::string> json = fetch_text(web, request);
+  return json ? parse_credentials_json(*json) : Error{json.error()};
+}
+
+}  // namespace
+
+Result<Credentials> CredentialChain::current() {
+  if (const std::string& file = settings_.credentials_file; !file.empty())
+    return from_source(file, file_credentials(file));
+  const Credentials given{variable_or({"AWS_ACCESS_KEY_ID"}),
+                          variable_or({"AWS_SECRET_ACCESS_KEY"}),
+                          variable_or({"AWS_SESSION_TOKEN"})};
+  if (!given.key_id.empty() || !given.secret.empty())
+    return from_source("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", checked_credentials(given));
+  if (const std::string file = variable_or({"AWS_SHARED_CREDENTIALS_FILE"}); !file.empty())
+    return from_source(file, file_credentials(file));
+
+  if (temporary_ && wall_clock_ms() < renewal_ms_) return *temporary_;
+  Result<Credentials> fetched = fetch_temporary();
+  const int64_t now_ms = wall_clock_ms();
+  if (fetched) temporary_ = *fetched;
+  if (!fetched && (!temporary_ || temporary_->expires_ms.value_or(0) <= now_ms)) return fetched;
+  const int64_t life_ms = temporary_->expires_ms.value_or(now_ms + kAssumedLifeMs) - now_ms;
+  renewal_ms_ = now_ms + std::clamp(life_ms / 2, kRenewalMsLeast, kRenewalMsMax);
+  return *temporary_;
+}
+
+Result<Credentials> CredentialChain::fetch_temporary() {
+  if (const std::string file = variable_or({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty())
+    return from_source("the web identity", web_identity_credentials(web_, file, region_));
+  if (const std::string url = container_url(); !url.empty())
+    return from_source("the container's endpoint", container_credentials(web_, url));
+  if (settings_.uses_instance_role)
+    return from_source("the instance's metadata service", instance_credentials(web_));
+  return Error{
+      "no credentials: set archive-credentials-file, or AWS_ACCESS_KEY_ID and "
+      "AWS_SECRET_ACCESS_KEY, or archive-instance-role"};
+}
+
+}  // namespace cobnut::store_program::bucket
+
+#endif  // COBNUT_HAS_HTTP

@@ -1,0 +1,34 @@
+// Finds the credentials for S3, and renews temporary ones. The first source that is configured
+// counts, even if it fails. Only a build with libcurl has it. One thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "store_program/bucket/web_client.h"
+
+namespace cobnut::store_program::bucket {
+
+class CredentialChain {
+ public:
+  CredentialChain(BucketSettings settings, std::string region, WebClient& web)
+      : settings_(std::move(settings)), region_(std::move(region)), web_(web) {}
+
+  // A file is read each time. Temporary credentials are renewed after half of their remaining life,
+  // and serve until their end while that fails.
+  Result<Credentials> current();
+  void renew_early() { renewal_ms_ = 0; }
+
+ private:
+  Result<Credentials> fetch_temporary();
+
+  const BucketSettings settings_;
+  const std::string region_;
+  WebClient& web_;
+  std::optional<Credentials> temporary_;
+  int64_t renewal_ms_ = 0;  // Unix time
+};
+
+}  // namespace cobnut::store_program::bucket

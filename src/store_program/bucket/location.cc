@@ -1,0 +1,61 @@
+#include "store_program/bucket/location.h"
+
+#include <cstdlib>
+
+#include "base/text.h"
+#include "store_program/bucket/aws_texts.h"
+
+namespace cobnut::store_program::bucket {
+namespace {
+
+Bytes without_last_slashes(Bytes text) { return text.substr(0, text.find_last_not_of('/') + 1); }
+
+Result<std::string> url_of_bucket(const BucketSettings& settings, const std::string& name,
+                                  const std::string& region) {
+  const std::string amazon = amazon_endpoint("s3", region);
+  std::string url = settings.endpoint;
+  if (url.empty()) url = variable_or({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, amazon);
+  url.resize(without_last_slashes(url).size());
+  if (!(url.starts_with("https://") || url.starts_with("http://")) ||
+      !is_word_with(url, "-._~:/[]"))
+    return Error{"archive-endpoint or AWS_ENDPOINT_URL must be like https://host:port"};
+  // Amazon's certificate does not cover a name with dots.
+  const bool fits_host = is_word_with(name, "-") && name == to_lower(name);
+  const bool is_virtual =
+      settings.addressing == "auto" ? url == amazon && fits_host : settings.addressing == "virtual";
+  return is_virtual ? url.insert(url.find("//") + 2, name + ".") : url.append("/").append(name);
+}
+
+}  // namespace
+
+Result<S3Location> locate_bucket(const BucketSettings& settings) {
+  ASSERT(settings.url.starts_with(kS3Scheme));
+  const std::string path(without_last_slashes(Bytes(settings.url).substr(kS3Scheme.size())));
+  const std::string name = path.substr(0, path.find('/'));
+  if (!is_word_with(name, ".-_") || !is_plain_path(path) || !is_utf8(path))
+    return Error{"archive-url must be like s3://bucket/prefix; no part may be empty, '.' or '..'"};
+  std::string region = settings.region;
+  if (region.empty()) region = variable_or({"AWS_REGION", "AWS_DEFAULT_REGION"}, "us-east-1");
+  if (!is_word_with(region, "-_"))
+    return Error{"archive-region or AWS_REGION must be like eu-west-1"};
+  Result<std::string> url = url_of_bucket(settings, name, region);
+  if (!url) return Error{url.error()};
+  return S3Location{*url, (path + "/").substr(name.size() + 1), region};
+}
+
+std::string amazon_endpoint(const std::string& service, const std::string& region) {
+  return "https://" + service + "." + region +
+         (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+}
+
+// The value of a Kubernetes Secret often ends with a line break.
+std::string variable_or(std::initializer_list<const char*> names, Bytes fallback) {
+  for (const char* name : names) {
+    const char* raw = getenv(name);
+    const Bytes value = without_space_around(raw != nullptr ? raw : "");
+    if (!value.empty()) return std::string(value);
+  }
+  return std::string(fallback);
+}
+
+}  // namespace cobnut::store_program::bucket

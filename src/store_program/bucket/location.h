@@ -1,0 +1,27 @@
+// Where a bucket is, according to the options and AWS's environment variables. Any thread.
+#pragma once
+
+#include <initializer_list>
+#include <string>
+
+#include "base/result.h"
+#include "store_program/bucket/backend.h"
+
+namespace cobnut::store_program::bucket {
+
+struct S3Location {
+  std::string bucket_url;  // without a slash at its end
+  std::string prefix;      // not encoded; it is empty, or ends with a slash
+  std::string region;
+};
+
+// An error repeats no URL, since a wrong one may hold a password.
+// REQUIRES: settings.url begins with kS3Scheme
+Result<S3Location> locate_bucket(const BucketSettings& settings);
+
+std::string amazon_endpoint(const std::string& service, const std::string& region);
+
+// The first of these environment variables that is not empty, or else `fallback`.
+std::string variable_or(std::initializer_list<const char*> names, Bytes fallback = {});
+
+}  // namespace cobnut::store_program::bucket

@@ -1,0 +1,194 @@
+#ifdef COBNUT_HAS_HTTP
+
+#include "store_program/bucket/web_client.h"
+
+#include <curl/curl.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <cstring>
+
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "base/random.h"
+
+namespace cobnut::store_program::bucket {
+namespace {
+
+// Each pause doubles, and is shortened by up to a half. Together they take 2.5 to 5 seconds.
+constexpr int kWebAttemptsMax = 7, kFirstPauseMs = 80;
+constexpr int kWebTimeoutsMax = 2;
+constexpr long kConnectSecondsMax = 10;
+constexpr long kStallSeconds = 20, kStallBytesPerSecond = 1'000;
+constexpr long kCurlBufferBytes = 256 << 10;
+constexpr size_t kErrorXmlBytesMax = 64 << 10;
+
+struct BodySink {
+  std::string body;
+  size_t bytes_max;
+};
+
+// Reserving saves copies, and its pages cost nothing until they are used.
+size_t append_to_sink(char* data, size_t /*one*/, size_t size, void* owner) {
+  auto& [body, bytes_max] = *static_cast<BodySink*>(owner);
+  if (body.size() + size > bytes_max) return 0;
+  if (!body.empty()) body.reserve(bytes_max);
+  body.append(data, size);
+  return size;
+}
+
+int beat_during_transfer(void* heartbeat, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  (*static_cast<Heartbeat*>(heartbeat))();
+  return 0;
+}
+
+curl_slist* header_list_of(const WebRequest& request) {
+  WebHeaders headers = request.headers;
+  if (request.credentials != nullptr) {
+    headers = signed_headers(request.method, request.url, std::move(headers), *request.credentials,
+                             request.region, wall_clock_ms());
+  }
+  curl_slist* list = nullptr;
+  for (const auto& [name, value] : headers)
+    list = curl_slist_append(list, (name + ": ").append(value).c_str());
+  return list;
+}
+
+WebResponse response_of(CURL* easy, std::string body) {
+  const auto header = [easy](const char* name) -> std::string {
+    curl_header* found = nullptr;
+    return curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK ? found->value
+                                                                                  : "";
+  };
+  WebResponse response{.body = std::move(body)};
+  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &response.status);
+  response.has_etag = !header("ETag").empty();
+  response.is_html = header("Content-Type").starts_with("text/html");
+  response.is_framed = parse_uint(header("Content-Length")) == response.body.size() ||
+                       header("Transfer-Encoding") == "chunked";
+  if (response.is_success()) return response;
+  response.error = parse_service_error(Bytes(response.body).substr(0, kErrorXmlBytesMax));
+  if (const std::string region = header("x-amz-bucket-region"); is_word_with(region, "-_"))
+    response.error.region = region;
+  const int64_t date_s = curl_getdate(header("Date").c_str(), nullptr);
+  if (date_s > 0 && date_s < INT64_MAX / 1000) response.date_ms = date_s * 1000;
+  return response;
+}
+
+bool is_transient(const WebResponse& response) {
+  const long status = response.status;
+  const std::string& code = response.error.code;
+  const bool is_cut_off = status < 200 || (code.empty() && !response.is_framed);
+  return is_cut_off || (status >= 500 && status != 501) || status == 408 || status == 429 ||
+         code == "SlowDown" || code == "Throttling" || code == "RequestTimeout" ||
+         code == "BadDigest" || code == "IncompleteBody" || code == "OperationAborted" ||
+         code == "IDPCommunicationError";
+}
+
+// Returns nullptr if another attempt may succeed.
+const char* lasting_cause(CURLcode code) {
+  switch (code) {
+    case CURLE_WRITE_ERROR:
+      return "the reply is too large";
+    case CURLE_PEER_FAILED_VERIFICATION:
+      return "the certificate is not trusted: set archive-ca-file to the authority that has signed "
+             "it. It must also be valid today, and name the host";
+    case CURLE_SSL_CACERT_BADFILE:
+      return "cannot read the trusted certificates: archive-ca-file must be a PEM file";
+    case CURLE_URL_MALFORMAT:
+      return "the endpoint is not a valid URL";
+    default:
+      return nullptr;
+  }
+}
+
+}  // namespace
+
+std::string WebResponse::summary() const {
+  return "HTTP " + to_text(status) + (error.code.empty() ? "" : " ") + error.code;
+}
+
+struct WebClient::Attempt {
+  Result<WebResponse> outcome;
+  bool may_pass = false, has_timed_out = false;
+};
+
+WebClient::WebClient(std::string ca_file, Heartbeat heartbeat)
+    : ca_file_(std::move(ca_file)),
+      heartbeat_(std::move(heartbeat)),
+      easy_(curl_easy_init(), curl_easy_cleanup) {
+  ASSERT(easy_ != nullptr);
+}
+
+Result<WebResponse> WebClient::send(const WebRequest& request) {
+  if (!request.url.starts_with("https://") && !request.url.starts_with("http://"))
+    return Error{"the endpoint must begin with https:// or http://"};
+  int timeouts = 0;
+  for (int attempts = 1, pause_ms = kFirstPauseMs;; attempts++, pause_ms *= 2) {
+    Attempt last = attempt(request);
+    timeouts += last.has_timed_out;
+    if (!last.may_pass || attempts == kWebAttemptsMax || timeouts == kWebTimeoutsMax)
+      return std::move(last.outcome);
+    heartbeat_();
+    poll(nullptr, 0, pause_ms - static_cast<int>(fast_random() % (pause_ms / 2)));
+  }
+}
+
+// libcurl's detailed messages are not used, since they may hold the password of a proxy.
+WebClient::Attempt WebClient::attempt(const WebRequest& request) {
+  CURL* easy = easy_.get();
+  set_options(request);
+  curl_slist* headers = header_list_of(request);
+  BodySink sink{.bytes_max = request.response_bytes_max};
+  curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
+  curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, append_to_sink);
+  curl_easy_setopt(easy, CURLOPT_WRITEDATA, &sink);
+  const CURLcode code = curl_easy_perform(easy);
+  curl_slist_free_all(headers);
+  if (const char* cause = lasting_cause(code)) return {Error{cause}};
+  if (code != CURLE_OK)
+    return {Error{curl_easy_strerror(code)}, true, code == CURLE_OPERATION_TIMEDOUT};
+
+  WebResponse response = response_of(easy, std::move(sink.body));
+  if (response.is_success() && request.check) {
+    if (const Status checked = request.check(response); !checked)
+      return {Error{checked.error()}, true};
+  }
+  const bool may_pass = !response.is_success() && is_transient(response);
+  return {std::move(response), may_pass};
+}
+
+void WebClient::set_options(const WebRequest& request) {
+  CURL* easy = easy_.get();
+  curl_easy_reset(easy);  // keeps the connections
+  curl_easy_setopt(easy, CURLOPT_URL, request.url.c_str());
+  curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request.method);
+  curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  curl_easy_setopt(easy, CURLOPT_USERAGENT, "cobnut-store");
+  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, kConnectSecondsMax);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, kStallSeconds);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
+  curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, kCurlBufferBytes);
+  curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, kCurlBufferBytes);
+  curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, beat_during_transfer);
+  curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &heartbeat_);
+  if (request.is_local) curl_easy_setopt(easy, CURLOPT_PROXY, "");
+  if (!ca_file_.empty()) {
+    curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file_.c_str());
+    curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
+  } else if (const char* file = getenv("SSL_CERT_FILE"); file && access(file, R_OK) == 0) {
+    curl_easy_setopt(easy, CURLOPT_CAINFO, file);
+  }
+  if (request.body) {
+    curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                     static_cast<curl_off_t>(request.body->size()));
+    curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request.body->empty() ? "" : request.body->data());
+  }
+}
+
+}  // namespace cobnut::store_program::bucket
+
+#endif  // COBNUT_HAS_HTTP

@@ -1,0 +1,59 @@
+// HTTP requests with timeouts and retries, over connections that stay open. It follows no redirect.
+// Only a build with libcurl has it. One thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "store_program/bucket/backend.h"
+#include "store_program/bucket/signature.h"
+
+namespace cobnut::store_program::bucket {
+
+struct WebResponse {
+  long status = 0;
+  std::string body;
+  ServiceError error;              // unless it is a success
+  std::optional<int64_t> date_ms;  // the service's clock
+  bool has_etag = false, is_html = false;
+  bool is_framed = false;  // its headers say where the body ends, so none of it is missing
+
+  bool is_success() const { return status / 100 == 2; }
+  std::string summary() const;  // like "HTTP 403 AccessDenied"
+};
+
+struct WebRequest {
+  const char* method = "GET";
+  std::string url;
+  WebHeaders headers;
+  std::optional<Bytes> body;
+  size_t response_bytes_max = 64 << 10;
+  bool is_local = false;  // no proxy can reach the address
+  // With these two, the request is signed for S3.
+  const Credentials* credentials = nullptr;
+  std::string region;
+  // It judges a response with a status of 2xx. After an error the request is repeated.
+  std::function<Status(const WebResponse&)> check;
+};
+
+class WebClient {
+ public:
+  WebClient(std::string ca_file, Heartbeat heartbeat);
+
+  // Returns the outcome of the last attempt, whatever its status.
+  Result<WebResponse> send(const WebRequest& request);
+
+ private:
+  struct Attempt;
+  Attempt attempt(const WebRequest& request);
+  void set_options(const WebRequest& request);
+
+  const std::string ca_file_;
+  Heartbeat heartbeat_;
+  const std::unique_ptr<void, void (*)(void*)> easy_;
+};
+
+}  // namespace cobnut::store_program::bucket

@@ -1,0 +1,25 @@
+// What a check learns about a map's database, beside whether the map works.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "store_program/driver.h"
+
+namespace cobnut::store_program {
+
+// store_protocol/store_protocol.h describes the texts.
+struct Findings {
+  std::string server, place;
+  std::vector<std::string> limits;
+  std::vector<std::string> grants;  // statements of one line each
+  std::vector<std::string> warnings;
+};
+
+// `map_failure` is why the map does not work. After a failure, the findings are incomplete.
+MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure& map_failure,
+                             Findings& found);
+MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& map_failure,
+                          Findings& found);
+
+}  // namespace cobnut::store_program

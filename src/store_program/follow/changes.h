@@ -1,0 +1,46 @@
+// The keys that one or more transactions have changed.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace cobnut::store_program {
+
+// Limits the keys that are buffered for one subscriber. A change that exceeds a limit covers all
+// keys.
+struct BufferedLimits {
+  size_t keys_max = 1'000'000;
+  size_t bytes_max = 64 << 20;
+};
+
+class Changes {
+ public:
+  void add(Bytes key) {
+    text_ += key;
+    ends_.push_back(text_.size());
+  }
+  // Any row may have changed. This frees the keys.
+  void cover_all() {
+    std::string().swap(text_);
+    std::vector<uint32_t>().swap(ends_);
+    covers_all_ = true;
+  }
+
+  bool covers_all() const { return covers_all_; }
+  size_t count() const { return ends_.size(); }
+  size_t bytes() const { return text_.size(); }
+  Bytes key(size_t index) const {
+    const size_t begin = index == 0 ? 0 : ends_[index - 1];
+    return Bytes(text_).substr(begin, ends_[index] - begin);
+  }
+
+ private:
+  std::string text_;  // all keys, one after the other
+  std::vector<uint32_t> ends_;
+  bool covers_all_ = false;
+};
+
+}  // namespace cobnut::store_program

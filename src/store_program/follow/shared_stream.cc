@@ -1,0 +1,174 @@
+#include "store_program/follow/shared_stream.h"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <map>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "base/thread.h"
+
+namespace cobnut::store_program {
+namespace {
+
+constexpr int64_t kRelayWaitUs = 250'000;
+
+class SharedStream;
+using StreamAddress = std::pair<std::string, std::string>;  // with the password file
+
+Mutex shared_streams_mutex;
+// These take further subscribers.
+std::map<StreamAddress, std::shared_ptr<SharedStream>> open_streams
+    GUARDED_BY(shared_streams_mutex);
+
+class SharedStream final : public Subscribers {
+ public:
+  SharedStream(StreamAddress address, int wake_fd, int notify_fd)
+      : address_(std::move(address)), wake_fd_(wake_fd), notify_fd_(notify_fd) {}
+  ~SharedStream() override {
+    close(wake_fd_);
+    close(notify_fd_);
+  }
+
+  void add(const std::shared_ptr<Feed>& feed) NEEDS(shared_streams_mutex) {
+    feeds_.push_back(feed);
+    arrivals_.push_back(feed);
+    wake();
+  }
+
+  void remove(const std::shared_ptr<Feed>& feed) {
+    feed->leave();
+    const MutexLock lock(shared_streams_mutex);
+    std::erase(feeds_, feed);
+    std::erase(arrivals_, feed);
+    if (!feeds_.empty()) return wake();
+    refuse_arrivals();
+    shutdown(notify_fd_, SHUT_WR);
+  }
+
+  void end(const Failure& cause) {
+    const MutexLock lock(shared_streams_mutex);
+    refuse_arrivals();
+    for (const std::shared_ptr<Feed>& feed : feeds_) feed->end(cause, true);
+  }
+
+  void wake() const { send(notify_fd_, "!", 1, MSG_NOSIGNAL); }
+  int wake_fd() const override { return wake_fd_; }
+
+  std::vector<std::shared_ptr<Feed>> take_new_feeds() override {
+    char wakeups[1024];
+    recv(wake_fd_, wakeups, sizeof(wakeups), 0);
+    const MutexLock lock(shared_streams_mutex);
+    return std::exchange(arrivals_, {});
+  }
+
+ private:
+  void refuse_arrivals() NEEDS(shared_streams_mutex) {
+    if (std::exchange(is_open_, false)) open_streams.erase(address_);
+  }
+
+  const StreamAddress address_;
+  const int wake_fd_, notify_fd_;  // a pair of sockets
+  bool is_open_ GUARDED_BY(shared_streams_mutex) = true;
+  std::vector<std::shared_ptr<Feed>> feeds_ GUARDED_BY(shared_streams_mutex);
+  std::vector<std::shared_ptr<Feed>> arrivals_ GUARDED_BY(shared_streams_mutex);
+};
+
+// One subscriber's time with one stream.
+class Subscription {
+ public:
+  Subscription(const Settings& settings, int64_t deadline_ms)
+      : feed_(std::make_shared<Feed>(settings, deadline_ms)) {}
+  ~Subscription() {
+    if (stream_) stream_->remove(feed_);
+  }
+
+  Status join(StreamLoop loop) {
+    if (feed_->wake_fd() < 0) return Error{"there is no free file descriptor"};
+    const StreamAddress address(feed_->settings().address, feed_->settings().password_file);
+    const MutexLock lock(shared_streams_mutex);
+    is_first_ = !open_streams.contains(address);
+    if (is_first_) {
+      if (Status started = start_stream(address, loop); !started) return started;
+    }
+    stream_ = open_streams[address];
+    stream_->add(feed_);
+    return Ok{};
+  }
+
+  Failure relay(StreamSubscriber& subscriber) {
+    const int timeout_ms = feed_->settings().timeout_ms;
+    for (;;) {
+      if (is_accepted_ && subscriber.awaits_pong() && !std::exchange(has_pinged_, true)) {
+        feed_->ping();
+        stream_->wake();
+      }
+      pollfd wake_fd{feed_->wake_fd(), POLLIN, 0};
+      if (auto failure = subscriber.wait(kRelayWaitUs, {&wake_fd, 1})) return *failure;
+      if (wake_fd.revents != 0) {
+        if (auto failure = pass_on(feed_->take_events(), subscriber)) return *failure;
+      }
+      // The stream names a better cause at the deadline, unless it waits for the database then.
+      if (!is_accepted_ && monotonic_clock_ms() > feed_->deadline_ms() + timeout_ms / 2) {
+        return unavailable(
+            "the stream was not ready within " + to_text(timeout_ms) +
+            " ms; it waits for the database, or for an open transaction that has written");
+      }
+    }
+  }
+
+  // Whether it has joined another's stream, which has ended before it accepted this subscriber.
+  bool has_come_too_late() const { return has_stream_ended_ && !is_first_ && !is_accepted_; }
+
+ private:
+  Status start_stream(const StreamAddress& address, StreamLoop loop) NEEDS(shared_streams_mutex) {
+    int sockets[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, sockets) != 0) {
+      return Error{strerror(errno)};
+    }
+    const auto stream = std::make_shared<SharedStream>(address, sockets[0], sockets[1]);
+    Result<Thread> thread = start_thread("stream", [stream, loop, settings = feed_->settings()] {
+      stream->end(loop(settings, *stream));
+    });
+    if (!thread) return Error{thread.error()};
+    thread->detach();
+    open_streams[address] = stream;
+    return Ok{};
+  }
+
+  MaybeFailure pass_on(const Feed::Events& events, StreamSubscriber& subscriber) {
+    if (events.is_accepted) subscriber.accept();
+    for (size_t i = 0; i < events.changes.count(); i++)
+      subscriber.invalidate(events.changes.key(i));
+    if (events.changes.covers_all()) subscriber.invalidate_all();
+    if (events.has_pong) subscriber.pong();
+    is_accepted_ |= events.is_accepted;
+    has_pinged_ &= !events.has_pong;
+    has_stream_ended_ = events.has_stream_ended;
+    return events.end;
+  }
+
+  const std::shared_ptr<Feed> feed_;
+  std::shared_ptr<SharedStream> stream_;
+  bool is_first_ = false, is_accepted_ = false, has_pinged_ = false, has_stream_ended_ = false;
+};
+
+}  // namespace
+
+Failure share_stream(const Settings& settings, StreamSubscriber& subscriber, StreamLoop loop) {
+  const int64_t deadline_ms = monotonic_clock_ms() + settings.timeout_ms;
+  for (;;) {
+    Subscription subscription(settings, deadline_ms);
+    if (const Status joined = subscription.join(loop); !joined) {
+      return unavailable("cannot start a stream: " + joined.error());
+    }
+    Failure cause = subscription.relay(subscriber);
+    if (!subscription.has_come_too_late() || monotonic_clock_ms() >= deadline_ms) return cause;
+  }
+}
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,40 @@
+// Tells the operator when the store fails in a new way, and when all that has failed works again.
+// The sessions of one map share one OutageLog, because one client's reads say nothing about
+// another's writes. Any thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/mutex.h"
+
+namespace cobnut::store_program {
+
+class OutageLog {
+ public:
+  // What a request needs from the store. Each of these can fail while the others work.
+  enum Need : uint8_t {
+    kReader = 1,  // the session of a client that has not asked for a name
+    kWriter = 2,  // the session of a client that has asked for one
+    kLoad = 4,
+    kSave = 8,
+    kDelete = 16,
+  };
+
+  explicit OutageLog(std::function<void(Bytes)> tell) : tell_(std::move(tell)) {}
+
+  // `needs` has bits of Need.
+  void note_failure(unsigned needs, Bytes cause);
+  void note_success(unsigned needs);
+
+ private:
+  const std::function<void(Bytes)> tell_;
+  Mutex mutex_;
+  unsigned failing_ GUARDED_BY(mutex_) = 0;
+  std::deque<std::string> logged_causes_ GUARDED_BY(mutex_);  // the latest ones in this outage
+};
+
+}  // namespace cobnut::store_program

@@ -1,0 +1,71 @@
+// Which host of an address is the primary. All loaders, writers and streams of the program share
+// this view, so no load reads from a host that a writer has left (Q5). Any thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/mutex.h"
+#include "store_program/driver.h"
+
+namespace cobnut::store_program {
+
+// Each role serves all maps that an earlier one serves.
+enum class HostRole : uint8_t { kStandby, kReadOnly, kWritable };
+HostRole least_role_for(const Settings& settings);  // among several hosts
+
+// Where a session has connected, and what it found there.
+struct Endpoint {
+  bool is_chosen = false;  // Hosts::choose() has picked it, and not DNS, a proxy or libpq
+  size_t host = 0;         // its index in the address
+  HostRole role = HostRole::kStandby;
+  std::string server;  // tells apart the servers behind one name
+  int64_t opened_at_us = 0;
+  bool has_chosen_role = false;  // libpq has looked for the least role of the map that connected
+
+  bool is_chosen_primary() const { return is_chosen && role == HostRole::kWritable; }
+};
+
+class Hosts {
+ public:
+  // Connects to a host with at least this role, and fills in the endpoint. It tries all hosts in
+  // turn, from `first` modulo their number.
+  using Connect = std::function<MaybeFailure(size_t first, HostRole least)>;
+  using Probe = void (*)(const Settings&);  // opens a connection, and closes it
+
+  static Hosts& of(const Settings& settings);  // lasts as long as the program
+
+  // For an address with several hosts. If a map that only reads has to do without the primary, a
+  // thread runs `probe` once a second until there is one again.
+  MaybeFailure choose(const Settings& settings, Endpoint& endpoint, const Connect& connect,
+                      Probe probe);
+  size_t first() const;  // the host to try first
+
+  // Whether a map with these settings may still use the session.
+  bool suits(const Settings& settings, const Endpoint& endpoint) const;
+  // Tells what a session has just seen. After a failure that session must end.
+  MaybeFailure check(const Settings& settings, const Endpoint& endpoint, bool is_read_only);
+
+  // One name may lead to another server after a switchover. Loads then follow the newest writer.
+  void note_writer(const Endpoint& endpoint);
+  bool is_left_by_writer(const Endpoint& endpoint) const;
+
+ private:
+  enum class Primary : uint8_t { kNeverMet, kKnown, kLost };
+
+  void note_primary(const Endpoint& endpoint);
+  void note_loss(size_t host, int64_t seen_at_us);
+  void begin_search(Settings settings, Probe probe);
+  bool goes_on_searching();
+
+  mutable Mutex mutex_;
+  Primary primary_ GUARDED_BY(mutex_) = Primary::kNeverMet;
+  size_t host_ GUARDED_BY(mutex_) = 0;  // the current or last primary
+  int64_t found_at_us_ GUARDED_BY(mutex_) = 0;
+  bool is_searching_ GUARDED_BY(mutex_) = false;
+  std::string writer_server_ GUARDED_BY(mutex_);
+  int64_t writer_moved_at_us_ GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace cobnut::store_program

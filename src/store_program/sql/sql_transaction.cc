@@ -1,0 +1,213 @@
+#include "store_program/sql/sql_transaction.h"
+
+#include <algorithm>
+#include <set>
+#include <unordered_set>
+#include <utility>
+
+#include "store_program/sql/write_pipeline.h"
+
+namespace cobnut::store_program {
+namespace {
+
+// One try of a transaction. After a failure it has rolled back, or the session ends.
+class Attempt {
+ public:
+  enum Mode : uint8_t {
+    kPipelined,  // as kRunByRun, unless a pipeline saves round trips
+    kRunByRun,
+    kReordered,  // write by write, each after a savepoint
+  };
+
+  Attempt(const std::map<Driver*, SqlMap>& maps, Transaction& transaction)
+      : transaction_(transaction), database_(maps.begin()->second.database) {
+    for (const auto& [driver, map] : maps)
+      batches_.try_emplace(driver, map.settings, map.table, map.database);
+  }
+
+  MaybeFailure run(Mode mode) {
+    MaybeFailure failure = begin();
+    if (!failure) failure = find_kept_rows();
+    if (!failure) failure = mode == kReordered ? write_reordered() : write_runs(mode);
+    if (!failure) failure = check_kept_rows();
+    if (failure) return failure;
+    transaction_.is_unstored = false;
+    failure = database_.commit();
+    if (failure) {
+      failure->is_violation = false;  // no order helps with a deferred constraint
+      failure->extent = Failure::kSession;
+    }
+    return failure;
+  }
+
+  bool has_given_up() const { return pipeline_.has_given_up(); }
+
+ private:
+  MaybeFailure begin() {
+    MaybeFailure refusal;
+    for (Write& write : transaction_.writes) {
+      write.found = write.has_defaults = false;
+      for (Condition& condition : write.conditions) condition.has_failed = false;
+      if (!refusal) refusal = batches_.at(write.map).check(write);
+    }
+    for (auto& [driver, batch] : batches_) {
+      if (auto failure = batch.database().enter()) return failure;
+    }
+    if (!refusal) return {};
+    // It holds only if the columns are still the same (Q2).
+    if (auto failure = database_.change({})) return failure;
+    return database_.roll_back().value_or(*refusal);
+  }
+
+  // What a write finds depends on earlier writes of its key, and on the cascade of a delete.
+  std::vector<WriteRun> split_into_runs(bool splits_at_conditions) {
+    std::vector<WriteRun> runs;
+    std::unordered_set<Bytes> keys;
+    const Write* last = nullptr;
+    for (Write& write : transaction_.writes) {
+      WriteBatch& batch = batches_.at(write.map);
+      const bool follows_delete = last && last->action == Write::kDelete &&
+                                  write.action != Write::kDelete &&
+                                  batch.settings().save_sql.empty();
+      if (!last || last->map != write.map || follows_delete || keys.contains(write.key) ||
+          (splits_at_conditions && !write.conditions.empty())) {
+        runs.push_back({&batch});
+        keys = std::unordered_set<Bytes>();
+      }
+      keys.insert(write.key);
+      runs.back().steps.push_back({&write});
+      last = &write;
+    }
+    return runs;
+  }
+
+  MaybeFailure write_runs(Mode mode) {
+    std::vector<WriteRun> runs = split_into_runs(true);
+    if (mode == kPipelined && runs.size() > 1 &&
+        SqlDialect::of(runs[0].batch->settings()).traits.is_remote)
+      return pipeline_.run(split_into_runs(false));
+    for (auto& [batch, steps] : runs) {
+      if (auto failure = batch->apply(steps)) return failure;
+    }
+    return runs.empty() ? database_.change({}) : MaybeFailure();
+  }
+
+  // ---- REORDER
+
+  MaybeFailure write_reordered() {
+    MaybeFailure failure = database_.change({});
+    for (Write& write : transaction_.writes) {
+      if (!failure && write.action == Write::kDelete) failure = retry_put_off();
+      if (!failure) failure = write_or_put_off(write);
+    }
+    if (!failure) failure = retry_put_off();
+    if (!failure && !put_off_.empty()) failure = violation_;
+    if (!failure || failure->ends_session()) return failure;
+    return database_.roll_back().value_or(*failure);
+  }
+
+  MaybeFailure write_or_put_off(Write& write) {
+    if (!put_off_keys_.contains({write.map, write.key})) {
+      WriteBatch::Steps steps = {{&write}};
+      MaybeFailure failure = database_.set_savepoint();
+      if (!failure) failure = batches_.at(write.map).apply(steps);
+      has_progressed_ |= !failure;
+      if (!failure || !failure->is_violation || !database_.session().has_savepoint) return failure;
+      if (put_off_.empty()) violation_ = failure;
+      put_off_keys_.emplace(write.map, write.key);
+    }
+    put_off_.push_back(&write);
+    return {};
+  }
+
+  MaybeFailure retry_put_off() {
+    while (!put_off_.empty() && std::exchange(has_progressed_, false)) {
+      put_off_keys_.clear();
+      for (Write* write : std::exchange(put_off_, {})) {
+        if (auto failure = write_or_put_off(*write)) return failure;
+      }
+    }
+    return {};
+  }
+
+  // ---- KEEP
+
+  // A delete of the key itself is meant to remove its row.
+  MaybeFailure find_kept_rows() {
+    if (transaction_.kept_keys.empty()) return {};
+    std::set<std::pair<Driver*, Bytes>> deleted;
+    for (const Write& write : transaction_.writes) {
+      if (write.action == Write::kDelete) deleted.emplace(write.map, write.key);
+    }
+    for (const auto& [map, keys] : transaction_.kept_keys) {
+      std::vector<const std::string*>& kept = kept_rows_[map];
+      for (const std::string& key : keys) {
+        if (!deleted.contains({map, key})) kept.push_back(&key);
+      }
+      if (auto failure = batches_.at(map).keep_existing(kept)) return failure;
+    }
+    return {};
+  }
+
+  MaybeFailure check_kept_rows() {
+    for (auto& [map, kept] : kept_rows_) {
+      WriteBatch& batch = batches_.at(map);
+      const size_t before = kept.size();
+      if (auto failure = batch.keep_existing(kept)) return failure;
+      if (kept.size() == before) continue;
+      return database_.roll_back().value_or(
+          refused("the delete could destroy an earlier write of map '" + batch.settings().map_name +
+                  "', which is set aside"));
+    }
+    return {};
+  }
+
+  Transaction& transaction_;
+  Database& database_;  // any of the maps
+  std::map<Driver*, WriteBatch> batches_;
+  WritePipeline pipeline_;
+  std::map<Driver*, std::vector<const std::string*>> kept_rows_;
+
+  std::vector<Write*> put_off_;
+  std::set<std::pair<Driver*, Bytes>> put_off_keys_;
+  MaybeFailure violation_;       // why the first write was put off
+  bool has_progressed_ = false;  // a write has passed since the last pass over these began
+};
+
+bool has_failed_condition(const Write& write) {
+  return std::ranges::any_of(write.conditions, &Condition::has_failed);
+}
+
+// Whether an INSERT without ON CONFLICT may have met a new row of another session.
+bool has_lost_race(const std::map<Driver*, SqlMap>& maps, const Transaction& transaction) {
+  const auto lacks_upsert = [&](const Write& write) {
+    const SqlMap& map = maps.at(write.map);
+    return !write.conditions.empty() || !SqlDialect::of(map.settings).traits.has_upsert ||
+           map.database.refuses_upserts();
+  };
+  return maps.begin()->second.database.has_met_duplicate() &&
+         std::ranges::any_of(transaction.writes, lacks_upsert);
+}
+
+}  // namespace
+
+MaybeFailure run_transaction(const std::map<Driver*, SqlMap>& maps, Transaction& transaction) {
+  const auto is_refused = [&](const MaybeFailure& failure) {
+    const bool is_refusal = failure && failure->cause == Failure::kRefused;
+    transaction.has_failed_conditions =
+        is_refusal && std::ranges::any_of(transaction.writes, has_failed_condition);
+    return is_refusal && !transaction.has_failed_conditions;
+  };
+  Attempt first(maps, transaction);
+  MaybeFailure failure = first.run(Attempt::kPipelined);
+  if (first.has_given_up()) failure = Attempt(maps, transaction).run(Attempt::kRunByRun);
+  // The next attempt finds that row.
+  if (is_refused(failure) && has_lost_race(maps, transaction))
+    failure = Attempt(maps, transaction).run(Attempt::kRunByRun);
+  if (is_refused(failure) && failure->is_violation && transaction.may_reorder)
+    failure = Attempt(maps, transaction).run(Attempt::kReordered);
+  is_refused(failure);
+  return failure;
+}
+
+}  // namespace cobnut::store_program
