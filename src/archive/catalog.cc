@@ -22,7 +22,10 @@ Status read_newest_version(Bucket& bucket, ListedHistory& history) {
     if (!object.ok()) return Error{object.error()};
     Result<History> read = *object ? decode_history(id, **object) : missing(id.name());
     history.is_readable = read.ok();
-    if (read.ok()) return static_cast<History&>(history) = std::move(*read), Ok{};
+    if (read.ok()) {
+      static_cast<History&>(history) = std::move(*read);
+      return Ok{};
+    }
     if (history.problem.empty()) history.problem = read.error();
   }
   return Ok{};

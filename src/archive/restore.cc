@@ -69,7 +69,10 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const Rest
   if (!directory.ok()) return Error{directory.error()};
   remove_unfinished(**directory);
   Result<int64_t> time_ms = download(bucket, choice, *base, **directory, progress);
-  if (!time_ms.ok()) return remove_unfinished(**directory), Error{time_ms.error()};
+  if (!time_ms.ok()) {
+    remove_unfinished(**directory);
+    return Error{time_ms.error()};
+  }
   if (choice.time_ms != kNewestMs && *time_ms < choice.time_ms) {
     fprintf(progress, "warning: the history ends before %s%s. Any later writes are missing\n",
             utc_text(choice.time_ms).c_str(),

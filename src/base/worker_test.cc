@@ -57,7 +57,10 @@ TEST_CASE("worker: a stop ends the sleep of every thread, and each later sleep")
   std::atomic<size_t> looks{0}, stopped{0};
   Worker worker;
   const auto body = [&] {
-    stopped += !worker.wait_for_work([&] { return looks++, false; });
+    stopped += !worker.wait_for_work([&] {
+      looks++;
+      return false;
+    });
     worker.wait();
     worker.wait_for(std::chrono::hours(1));
   };

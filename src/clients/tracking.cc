@@ -417,8 +417,10 @@ void Tracking::drop_departed(std::vector<uint64_t>& ids) {
 // Returns the first read that is still to be noted.
 size_t Tracking::notify_changes(const Effects& effects) {
   const MutexLock guard(mutex_);
-  if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole))
-    return notify_everybody(), 0;
+  if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) {
+    notify_everybody();
+    return 0;
+  }
   std::map<uint64_t, Names> readers;  // what each has to be told
   size_t next = 0;
   for (size_t i = 0; i < effects.changes().size(); i++) {

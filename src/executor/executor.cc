@@ -411,7 +411,10 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
     return postpone(session, *reason, true);
   }
   session.consume_request();
-  if (result == LockResult::kTimedOut) return deferred_.send(request), Gathered::kNothing;
+  if (result == LockResult::kTimedOut) {
+    deferred_.send(request);
+    return Gathered::kNothing;
+  }
   begin_run();
   home_.clock.begin_solo();
   is_short ? shortcut.use_for([this] { run_requests(); }) : run_requests();

@@ -192,7 +192,10 @@ Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& li
     }
   }
   if (session.has_modes && queues(session, request.spec)) [[unlikely]] {
-    if (first && answers_at_once(session)) return queue_at_once(request), Gathered::kAnswered;
+    if (first && answers_at_once(session)) {
+      queue_at_once(request);
+      return Gathered::kAnswered;
+    }
     // The request is taken without its keys, because EXEC locks their shards.
     if (request.spec != nullptr) {
       if (const auto reason = pause_reason(DispatchStage::kQueue, request, server_, active_ms_))

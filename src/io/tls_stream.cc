@@ -101,7 +101,10 @@ void TlsStream::read() {
 }
 
 int64_t TlsStream::try_write(std::span<const iovec> pieces, int* error) {
-  if (session_ == nullptr) return *error = EBADF, -1;
+  if (session_ == nullptr) {
+    *error = EBADF;
+    return -1;
+  }
   const TlsSession::Step step = session_->is_established()
                                     ? session_->write(pieces)
                                     : TlsSession::Step{TlsSession::Outcome::kWantsWrite};

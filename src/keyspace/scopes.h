@@ -26,7 +26,11 @@ class ModeScope {
   void add(Keyspace& keyspace) {
     if (keyspace.is_in(mode_)) return;
     keyspace.toggle(mode_);
-    first_ == nullptr ? void(first_ = &keyspace) : others_.push_back(&keyspace);
+    if (first_ == nullptr) {
+      first_ = &keyspace;
+    } else {
+      others_.push_back(&keyspace);
+    }
   }
 
  private:

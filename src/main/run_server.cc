@@ -316,7 +316,10 @@ Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Sh
     while ((signal = next_stop(signals, kTickNs)) == 0) cron.tick();
     if (master_port != nullptr) master_port->expect_stop(true);
     const Shutdown::Outcome outcome = shutdown.attempt(signal);
-    if (outcome != Shutdown::Outcome::kGoesOn) return flush_log().finish(), outcome;
+    if (outcome != Shutdown::Outcome::kGoesOn) {
+      flush_log().finish();
+      return outcome;
+    }
     if (master_port != nullptr) master_port->expect_stop(false);
   }
 }

@@ -156,7 +156,10 @@ Shutdown::Outcome Shutdown::attempt(int signal) {
     is_attempting_ = true;
     if (asked_.empty()) flags_ = of_signal;  // else SHUTDOWN has raised the signal
   }
-  if (is_unsafe()) return answer(false), Outcome::kGoesOn;
+  if (is_unsafe()) {
+    answer(false);
+    return Outcome::kGoesOn;
+  }
   is_last_copy_ = false;
   hand_over();
   if (flags().nosave) server_.lifecycle.hurry();

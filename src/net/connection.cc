@@ -125,7 +125,10 @@ bool Connection::outlives_peer() const {
 
 // True: the replies are dropped, and the commands go on.
 [[gnu::cold]] bool Connection::on_write_error(int error) {
-  if ((error == EPIPE || error == ECONNRESET) && outlives_peer()) return output.clear(), true;
+  if ((error == EPIPE || error == ECONNRESET) && outlives_peer()) {
+    output.clear();
+    return true;
+  }
   log::verbose("net", "writing to client %s: %s", info().address.c_str(),
                stream_.reason(error).c_str());
   close();

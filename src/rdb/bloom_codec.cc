@@ -131,7 +131,10 @@ bool load_from_valkey(ModuleReader& in, std::string& blob) {
     if (bits.size() < sizeof(ValkeyBitsHead)) return false;
     const auto before = load_as<ValkeyBitsHead>(bits.begin());
     bits.remove_prefix(sizeof before);
-    if (i == 0) seeding.seed = before.seed, blob = blob_without_layers(head, seeding);
+    if (i == 0) {
+      seeding.seed = before.seed;
+      blob = blob_without_layers(head, seeding);
+    }
     Layer layer{.capacity = in.number(), .bits = 8 * bits.size(), .hashes = before.hashes};
     layer.items = i + 1 == layers ? in.number() : layer.capacity;
     if (before.version != 1 || before.seed != seeding.seed || !check.add(layer, before.bytes))

@@ -34,7 +34,10 @@ class ModuleWriter {
   void end() { begin(ModuleField::kEnd); }
 
  private:
-  Writer& begin(ModuleField kind) { return out_.fixed(kind), out_; }
+  Writer& begin(ModuleField kind) {
+    out_.fixed(kind);
+    return out_;
+  }
 
   Writer& out_;
 };

@@ -159,7 +159,10 @@ TEST_CASE("inline requests") {
     CHECK(only(bad) == kQuotes);
   }
   std::string many, expected = "[";
-  for (int i = 0; i < 1000; i++) (many += "w '' "), (expected += "w||");
+  for (int i = 0; i < 1000; i++) {
+    (many += "w '' ");
+    (expected += "w||");
+  }
   CHECK(only(many + "\n") == expected + "]");
 }
 

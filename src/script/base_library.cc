@@ -125,7 +125,10 @@ double next_random(lua_State* lua) {  // from 0 to less than 1
 int math_random(lua_State* lua) {
   const double random = next_random(lua);
   const int arguments = lua_gettop(lua);
-  if (arguments == 0) return lua_pushnumber(lua, random), 1;
+  if (arguments == 0) {
+    lua_pushnumber(lua, random);
+    return 1;
+  }
   if (arguments > 2) return luaL_error(lua, "wrong number of arguments");
   const double low = arguments == 2 ? luaL_checkint(lua, 1) : 1;
   const double high = luaL_checkint(lua, arguments);

@@ -18,7 +18,8 @@ uint32_t bits_at(lua_State* lua, int index) {
 }
 
 int push_bits(lua_State* lua, uint32_t bits) {
-  return lua_pushnumber(lua, static_cast<int32_t>(bits)), 1;
+  lua_pushnumber(lua, static_cast<int32_t>(bits));
+  return 1;
 }
 
 template <typename Join>

@@ -266,8 +266,10 @@ class ReplyConverter {
     array_ = {};
     bool in_row = true;  // the keys are 1, 2, ...
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
-      if (lua_type(lua_, -2) != LUA_TNUMBER || array_.elements == kFew)
-        return lua_pop(lua_, 2), false;
+      if (lua_type(lua_, -2) != LUA_TNUMBER || array_.elements == kFew) {
+        lua_pop(lua_, 2);
+        return false;
+      }
       add_top();
       in_row &= lua_tonumber(lua_, -2) == static_cast<double>(array_.elements);
     }

@@ -136,7 +136,12 @@ Interpreter::Interpreter() : lua_(lua_newstate(allocate, this)) {
   ASSERT(lua_ != nullptr);
   use_own_string_table();
   const int status = lua_cpcall(
-      lua_, [](lua_State* lua) { return of(lua).open(), 0; }, nullptr);
+      lua_,
+      [](lua_State* lua) {
+        of(lua).open();
+        return 0;
+      },
+      nullptr);
   ASSERT_EQ(status, 0);
   lua_atpanic(lua_, panic);
   push_kept(lua_, refs_.enter);

@@ -49,8 +49,10 @@ int sha1hex(lua_State* lua) {
 }
 
 int error_reply(lua_State* lua) {
-  if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING)
-    return push_error(lua, "ERR wrong number or type of arguments"), 1;
+  if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING) {
+    push_error(lua, "ERR wrong number or type of arguments");
+    return 1;
+  }
   Bytes text = text_at(lua, 1);
   if (text.starts_with('-')) text.remove_prefix(1);
   // A text of one word has no code.
@@ -63,8 +65,10 @@ int error_reply(lua_State* lua) {
 }
 
 int status_reply(lua_State* lua) {
-  if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING)
-    return push_error(lua, "ERR wrong number or type of arguments"), 1;
+  if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING) {
+    push_error(lua, "ERR wrong number or type of arguments");
+    return 1;
+  }
   lua_createtable(lua, 0, 1);
   lua_pushvalue(lua, 1);
   lua_setfield(lua, -2, "ok");
@@ -83,8 +87,14 @@ int set_repl(lua_State* lua) {
   return 0;
 }
 
-int say_true(lua_State* lua) { return lua_pushboolean(lua, 1), 1; }
-int say_false(lua_State* lua) { return lua_pushboolean(lua, 0), 1; }
+int say_true(lua_State* lua) {
+  lua_pushboolean(lua, 1);
+  return 1;
+}
+int say_false(lua_State* lua) {
+  lua_pushboolean(lua, 0);
+  return 1;
+}
 
 void set_number(lua_State* lua, const char* name, int number) {
   lua_pushinteger(lua, number);

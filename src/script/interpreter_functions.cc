@@ -112,10 +112,10 @@ Status Interpreter::load_library(Library& library, int64_t longest_ms) {
 // register_function(name, callback), or one table with named fields.
 int Interpreter::register_function(lua_State* lua) {
   Interpreter& self = of(lua);
-  if (self.loading_ == nullptr)
-    return push_error(lua,
-                      "ERR server.register_function can only be called on FUNCTION LOAD command"),
-           lua_error(lua);
+  if (self.loading_ == nullptr) {
+    push_error(lua, "ERR server.register_function can only be called on FUNCTION LOAD command");
+    return lua_error(lua);
+  }
   // A member, because an error jumps over the end of this function and would leak a local one.
   LuaFunction& function = self.registering_ = {};
   const char* wrong = nullptr;

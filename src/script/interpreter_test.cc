@@ -18,7 +18,10 @@ class TestHost final : public ScriptHost {
   std::string reply = "+OK\r\n";
   std::function<void()> on_call = [] {};
 
-  Bytes call(std::span<const Bytes>, int) override { return on_call(), reply; }
+  Bytes call(std::span<const Bytes>, int) override {
+    on_call();
+    return reply;
+  }
   int may_run(std::span<const Bytes>) override { return 1; }
   bool is_killed() override { return --looks_until_killed < 0; }
 };

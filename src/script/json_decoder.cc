@@ -47,7 +47,10 @@ int hex_number(const char* digits) {
 
 char* put_utf8(char* to, int point) {
   const auto put = [&to](int byte) { *to++ = static_cast<char>(byte); };
-  if (point < 0x80) return put(point), to;
+  if (point < 0x80) {
+    put(point);
+    return to;
+  }
   if (point < 0x800) {
     put(point >> 6 | 0xc0);
   } else {
@@ -147,8 +150,14 @@ class Decoder {
     const bool any_number = settings_.decode_invalid_numbers != 0;
     if (*at_ == '-' || (*at_ >= '0' && *at_ <= '9'))
       return !any_number && is_invalid_number() ? fail("invalid number") : read_number();
-    if (strncmp(at_, "true", 4) == 0) return boolean_ = true, take(Token::kBoolean, 4);
-    if (strncmp(at_, "false", 5) == 0) return boolean_ = false, take(Token::kBoolean, 5);
+    if (strncmp(at_, "true", 4) == 0) {
+      boolean_ = true;
+      return take(Token::kBoolean, 4);
+    }
+    if (strncmp(at_, "false", 5) == 0) {
+      boolean_ = false;
+      return take(Token::kBoolean, 5);
+    }
     if (strncmp(at_, "null", 4) == 0) return take(Token::kNull, 4);
     if (any_number && strchr("iInN+", *at_) != nullptr && is_invalid_number()) return read_number();
     fail("invalid token");
@@ -225,7 +234,10 @@ class Decoder {
   int read_point() {
     const int first = hex_number(at_ + 2);
     if (first < 0) return -1;
-    if ((first & 0xf800) != 0xd800) return at_ += 6, first;
+    if ((first & 0xf800) != 0xd800) {
+      at_ += 6;
+      return first;
+    }
     if ((first & 0x400) != 0 || at_[6] != '\\' || at_[7] != 'u') return -1;
     const int second = hex_number(at_ + 8);
     if (second < 0 || (second & 0xfc00) != 0xdc00) return -1;

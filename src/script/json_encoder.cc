@@ -112,7 +112,10 @@ class Encoder {
     int largest = 0, elements = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
       const double key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
-      if (!(key >= 1) || std::floor(key) != key) return lua_pop(lua_, 2), -1;
+      if (!(key >= 1) || std::floor(key) != key) {
+        lua_pop(lua_, 2);
+        return -1;
+      }
       if (key > largest) largest = key < INT32_MAX ? static_cast<int>(key) : INT32_MAX;
       elements++;
     }

@@ -26,7 +26,8 @@ int configure_number(lua_State* lua, int index, int* setting, int least, int mos
     luaL_argcheck(lua, least <= value && value <= most, 1, expected);
     *setting = value;
   }
-  return lua_pushinteger(lua, *setting), 1;
+  lua_pushinteger(lua, *setting);
+  return 1;
 }
 
 constexpr const char* kSwitch[] = {"off", "on", nullptr};

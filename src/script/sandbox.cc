@@ -92,9 +92,15 @@ int read_behind(lua_State* lua) {
 
 // Its second upvalue is what scripts see of the metatable of texts.
 int get_metatable(lua_State* lua) {
-  if (lua_type(lua, 1) == LUA_TSTRING) return lua_pushvalue(lua, lua_upvalueindex(2)), 1;
+  if (lua_type(lua, 1) == LUA_TSTRING) {
+    lua_pushvalue(lua, lua_upvalueindex(2));
+    return 1;
+  }
   if (!push_real(lua, 1)) return call_original(lua);
-  if (lua_getmetatable(lua, -1) == 0) return lua_pushnil(lua), 1;
+  if (lua_getmetatable(lua, -1) == 0) {
+    lua_pushnil(lua);
+    return 1;
+  }
   protect_table(lua);
   return 1;
 }

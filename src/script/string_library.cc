@@ -294,7 +294,10 @@ int search(lua_State* lua, bool wants_places) {
   if (wants_places &&
       (lua_toboolean(lua, 4) != 0 || strpbrk(pattern, "^$*+?.([%-") == nullptr)) {  // as it is
     const void* const found = memmem(at, static_cast<size_t>(end - at), pattern, pattern_size);
-    if (found == nullptr) return lua_pushnil(lua), 1;
+    if (found == nullptr) {
+      lua_pushnil(lua);
+      return 1;
+    }
     const ptrdiff_t place = static_cast<const char*>(found) - text;
     lua_pushinteger(lua, place + 1);
     lua_pushinteger(lua, place + static_cast<ptrdiff_t>(pattern_size));
@@ -311,7 +314,8 @@ int search(lua_State* lua, bool wants_places) {
     lua_pushinteger(lua, match_end - text);
     return 2 + matcher.push_captures(nullptr, nullptr);
   } while (at++ < end && !anchored);
-  return lua_pushnil(lua), 1;
+  lua_pushnil(lua);
+  return 1;
 }
 
 int find(lua_State* lua) { return search(lua, true); }
@@ -432,7 +436,10 @@ int repeat(lua_State* lua) {
   size_t size = 0;
   const char* const text = luaL_checklstring(lua, 1, &size);
   const int count = luaL_checkint(lua, 2);
-  if (count <= 0 || size == 0) return lua_pushliteral(lua, ""), 1;
+  if (count <= 0 || size == 0) {
+    lua_pushliteral(lua, "");
+    return 1;
+  }
   const size_t total = size * static_cast<size_t>(count);  // < 2^61: a text has less than 2^30
   char few[512];
   char* const to = total <= sizeof few ? few : static_cast<char*>(lua_newuserdata(lua, total));

@@ -45,7 +45,10 @@ TEST_CASE("thread cache: the SHA-1 of a text is computed once, unless the text i
     ScriptStore store;
     ThreadCache<Script> cache;
     int computed = 0;
-    const auto counted_sha = [&](Bytes text) { return computed++, script_sha(text); };
+    const auto counted_sha = [&](Bytes text) {
+      computed++;
+      return script_sha(text);
+    };
     const std::string text(bytes, ' ');
     const auto script = store.add(*make_script(text), false);
     for (int i = 0; i < 3; i++) CHECK(cache.find(store, text, counted_sha) == script);

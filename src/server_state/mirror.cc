@@ -49,7 +49,10 @@ bool Mirror::keeps(const Key& key) const {
 // A key that waits in the queue needs no second place, since its load has not begun.
 bool Mirror::mark(const Key& key, Knowledge knowledge) {
   if (!has_stream() || !keeps(key)) return false;
-  if (find_mark(key) == nullptr && queue_bytes_.load() > kQueueBytesMax) return note_gap(), false;
+  if (find_mark(key) == nullptr && queue_bytes_.load() > kQueueBytesMax) {
+    note_gap();
+    return false;
+  }
   Mark& its = part_of(key).marks.try_emplace(std::string(key.bytes), Mark{knowledge}).first->second;
   its.knowledge = std::max(its.knowledge, knowledge);
   if (std::exchange(its.is_queued, true)) return true;

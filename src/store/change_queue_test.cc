@@ -70,7 +70,9 @@ TEST_CASE_FIXTURE(WritingTree,
   constexpr int kRows = 6;
   int parents = 0;  // The rows below this number are stored.
   database.on_batch = [&](const std::string& batch) {
-    return batch == "m:" + std::to_string(parents) + " x 1" ? (parents++, "") : "-ERR no parent";
+    if (batch != "m:" + std::to_string(parents) + " x 1") return "-ERR no parent";
+    parents++;
+    return "";
   };
   for (const int row : {5, 3, 4, 9, 2, 1, 0}) hset("m:" + std::to_string(row), "x", "1");
   send_all();
@@ -114,7 +116,10 @@ TEST_CASE_FIXTURE(WritingTree, "a hot counter keeps at most two steps while each
     count++;
     hset("m:a", "y", std::to_string(count).c_str(), std::to_string(count - 1).c_str());
   };
-  database.on_batch = [&](const std::string&) { return increment(), "-TRYAGAIN away"; };
+  database.on_batch = [&](const std::string&) {
+    increment();
+    return "-TRYAGAIN away";
+  };
   increment();
   run_until([&] { return count == 5; });
   CHECK(entry("m:a").steps.size() == 2);

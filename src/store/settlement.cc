@@ -93,7 +93,10 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   trouble.retry_state.slow_ms = batch.cut_off_ms;
   trouble.refused_number = sent.number;
   map.context.health.note_error(failure.cause);
-  if (failure.kind == FailureKind::kRefused) return judge_refusal(sent, batch), true;
+  if (failure.kind == FailureKind::kRefused) {
+    judge_refusal(sent, batch);
+    return true;
+  }
   const bool is_first = trouble.retry_state.failures == 0;
   map.failed_keys += is_first && std::ranges::all_of(batch.steps, [](const SentStep& each) {
                        return each.result.failed.has_value();

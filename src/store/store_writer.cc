@@ -78,8 +78,14 @@ int64_t StoreWriter::round() {
   if (items.empty()) return std::min(session_ms, sleep_ms(now_ms));
   StepBatch batch = collect(std::move(items), role_epoch);
   if (batch.steps.empty()) return 0;
-  if (!await_needs(batch)) return settlement_.release(batch), kWriterSoonMs;
-  if (send(batch)) return finish(batch), 0;
+  if (!await_needs(batch)) {
+    settlement_.release(batch);
+    return kWriterSoonMs;
+  }
+  if (send(batch)) {
+    finish(batch);
+    return 0;
+  }
   queue_.trouble_of(batch.steps[0].item.unit).is_under_way = true;
   slow_write_ = std::move(batch);
   return 0;
@@ -108,8 +114,10 @@ void StoreWriter::update_maps() {
   const std::array<MapWriter*, kMapNumbers> before = std::exchange(in_force_, {});
   std::erase_if(maps_, [&](const std::shared_ptr<MapWriter>& map) {
     const bool is_listed = std::ranges::count(stores, &map->store, &StorePointer::get) > 0;
-    if (map->context.stops.load() || (!is_listed && map->number != kNoMap))
-      return remove_map(*map), true;
+    if (map->context.stops.load() || (!is_listed && map->number != kNoMap)) {
+      remove_map(*map);
+      return true;
+    }
     if (const MapNumber number = is_listed ? table->find(map->store.name) : kNoMap;
         number != kNoMap)
       in_force_[map->number = number] = map.get();
@@ -150,7 +158,11 @@ int64_t StoreWriter::advance_sessions(uint64_t role_epoch) {
       scanned_ = 0;
     }
     const std::optional<int64_t> ms = map->session.prepare(role_epoch);
-    ms ? void(least_ms = std::min(least_ms, *ms)) : prepared.push_back(map);
+    if (ms) {
+      least_ms = std::min(least_ms, *ms);
+    } else {
+      prepared.push_back(map);
+    }
   }
   for (MapWriter* map : prepared) {
     const bool is_first = map->session.number() == 0;
@@ -339,7 +351,10 @@ StepBatch StoreWriter::collect(std::vector<Item> items, uint64_t role_epoch) {
     batch.steps.push_back({std::move(item), map});
   }
   if (const ChangeQueue::Trouble* trouble = queue_.find_trouble(batch.steps[0].item.unit)) {
-    if (trouble->is_doomed) return settlement_.give_up(batch), StepBatch();
+    if (trouble->is_doomed) {
+      settlement_.give_up(batch);
+      return StepBatch();
+    }
     batch.cut_off_ms = trouble->retry_state.slow_ms;
   }
   for_each_step(server_, batch.steps, role_epoch, stops_,
@@ -354,7 +369,10 @@ StepBatch StoreWriter::collect(std::vector<Item> items, uint64_t role_epoch) {
         behind, [&](const Item* each) { return queue_.waits_for(sent.item, *each); });
   }
   std::erase_if(batch.steps, [](const SentStep& each) { return each.change == nullptr; });
-  if (overtakes) return settlement_.release(batch), StepBatch();
+  if (overtakes) {
+    settlement_.release(batch);
+    return StepBatch();
+  }
   collect_kept(batch);
   return batch;
 }
@@ -446,7 +464,11 @@ bool StoreWriter::send(StepBatch& batch) {
     transaction.writes.push_back({&each.map->session.link(), each.key, each.change.get(),
                                   before != quiet.end() ? before->second : nullptr});
     const bool runs_code = each.is_delete() || each.map->store.writes_run_code.load();
-    runs_code ? quiet.clear() : void(quiet.emplace(each.item.id, each.change.get()));
+    if (runs_code) {
+      quiet.clear();
+    } else {
+      quiet.emplace(each.item.id, each.change.get());
+    }
     slow_ms = std::min(slow_ms, WaitBudget::slow_ms(each.map->store.timeout_ms.load()));
   }
   for (const SentStep& held : batch.kept)

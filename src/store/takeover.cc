@@ -148,7 +148,10 @@ bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) 
         set_aside, printable(context.store.name).c_str(), std::string(how.stale_reason).c_str());
   }
   if (!may || how.keeps_keys) return may;
-  if (context.store.mirror != nullptr) return reset_mirror(context), true;
+  if (context.store.mirror != nullptr) {
+    reset_mirror(context);
+    return true;
+  }
   return drop_all_rows(context, role_epoch);
 }
 

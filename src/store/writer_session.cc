@@ -159,7 +159,10 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
   if (now_ms < failed_ms_ + pause_ms) return std::min(failed_ms_ + pause_ms - now_ms, kIdleMs);
   StoreLink::Claim claim = StoreLink::Claim::kFree;
-  if (const MaybeStoreFailure failed = fence(&claim)) return fail(*failed), 0;
+  if (const MaybeStoreFailure failed = fence(&claim)) {
+    fail(*failed);
+    return 0;
+  }
   is_open_ = true;
   number_++;
   refused_until_ms_ = 0;

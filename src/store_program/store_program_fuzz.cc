@@ -146,7 +146,11 @@ size_t count_replies(Bytes replies) {
   for (int64_t elements = 0; !replies.empty() || elements > 0;) {
     const size_t end = replies.find("\r\n");
     ASSERT(end != Bytes::npos && Bytes("+-:$*").find(replies[0]) != Bytes::npos);
-    elements > 0 ? void(elements--) : void(count++);
+    if (elements > 0) {
+      elements--;
+    } else {
+      count++;
+    }
     const char type = replies[0];
     const int64_t size = parse_int(replies.substr(1, end - 1)).value_or(-1);
     if (type == '*') elements += size;

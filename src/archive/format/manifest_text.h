@@ -55,7 +55,10 @@ class ManifestLine {
     if (!is_malformed_) (parse(words_[++index], fields), ...);
     return !is_malformed_;
   }
-  bool require(bool condition) { return is_malformed_ |= !condition, condition; }
+  bool require(bool condition) {
+    is_malformed_ |= !condition;
+    return condition;
+  }
   bool is_malformed() const { return is_malformed_; }
 
  private:

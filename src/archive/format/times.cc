@@ -14,7 +14,8 @@ namespace {
 struct TimeText {
   bool take(Bytes word) {
     if (!rest.starts_with(word)) return false;
-    return rest.remove_prefix(word.size()), true;
+    rest.remove_prefix(word.size());
+    return true;
   }
   bool at_digit() const { return !rest.empty() && rest[0] >= '0' && rest[0] <= '9'; }
   int number(int digits, Bytes then = {}) {

@@ -89,7 +89,10 @@ Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice&
   if (until.empty()) return Ok{};
   if (!until.starts_with(kBeforeFlush)) {
     const auto time_ms = until.ends_with("ago") ? parse_time_ago(until, now_ms) : parse_time(until);
-    if (time_ms) return choice.time_ms = *time_ms, Ok{};
+    if (time_ms) {
+      choice.time_ms = *time_ms;
+      return Ok{};
+    }
     return Error{"--until " + printable(until) +
                  ": write a time such as \"2027-01-05 14:02:10\" or \"10m ago\". Around a change "
                  "of daylight saving, add a zone such as +02:00"};

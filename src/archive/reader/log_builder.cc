@@ -98,8 +98,10 @@ Status LogBuilder::begin_frame(Bytes& bytes) {
     if (is_done_) return Ok{};
     const Bytes records = bytes.substr(0, frame_.bytes);
     if (aof::compaction_in({0, frame_, records}).from != 0 &&
-        aof::sum_of(records) == frame_.records_sum)
-      return take(bytes, frame_.bytes), Ok{};
+        aof::sum_of(records) == frame_.records_sum) {
+      take(bytes, frame_.bytes);
+      return Ok{};
+    }
   }
   frame_left_ = frame_.bytes;
   output_.append(FrameHeader::kBytes, '\0');
@@ -111,7 +113,10 @@ Status LogBuilder::copy_records(Bytes& bytes) {
   const Bytes records = take(bytes, frame_left_);
   output_ += records;
   frame_left_ -= records.size();
-  if (frame_left_ > 0) return sum_.add(records), Ok{};
+  if (frame_left_ > 0) {
+    sum_.add(records);
+    return Ok{};
+  }
   const uint32_t sum = sum_.finish(records);
   if (sum != frame_.records_sum && !is_shortened_) return Error{"a frame has a wrong checksum"};
   frame_.records_sum = sum;

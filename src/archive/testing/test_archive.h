@@ -11,7 +11,8 @@ namespace cobnut::archive::testing {
 
 struct TestArchive final : Bucket {
   Status put(const std::string& name, Bytes content) override {
-    return objects[name] = content, Ok{};
+    objects[name] = content;
+    return Ok{};
   }
   Result<std::optional<std::string>> get(const std::string& name) override {
     return objects.contains(name) ? std::optional(objects[name]) : std::nullopt;
@@ -25,7 +26,8 @@ struct TestArchive final : Bucket {
   }
   Status remove(const std::string& name) override {
     if (removals_left-- == 0) return Error{"the bucket is away"};
-    return objects.erase(name), Ok{};
+    objects.erase(name);
+    return Ok{};
   }
   void cancel() override {}
 

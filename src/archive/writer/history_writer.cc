@@ -214,7 +214,8 @@ Status HistoryWriter::check_last_manifest() {
   Status read = uploader_.retry([&]() -> Status {
     auto object = bucket_.get(name);
     if (!object.ok()) return Error{object.error()};
-    return exists = object->has_value(), Ok{};
+    exists = object->has_value();
+    return Ok{};
   });
   return !read.ok() || exists ? read : missing(name);
 }

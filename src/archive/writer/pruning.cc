@@ -59,7 +59,10 @@ struct PrunePlan {
       auto object = bucket.get(id->name());
       if (!object.ok()) return Error{object.error()};
       Result<Base> base = decode_base(id->name(), object->value_or(""));
-      if (base.ok()) return keep_from(history.name, *base), Ok{};
+      if (base.ok()) {
+        keep_from(history.name, *base);
+        return Ok{};
+      }
       if (!history.is_readable) return Error{base.error()};  // It may have a newer format.
     }
     keep_from(history.name, {});

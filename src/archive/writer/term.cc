@@ -130,7 +130,8 @@ void Term::ask_for_rewrite() {
 
 bool Term::is_synced(const aof::LogEnd& end) {
   if (server_.aof.durable.load() >= end.position) return true;
-  return log_.sync_soon(), false;
+  log_.sync_soon();
+  return false;
 }
 
 void Term::note_rival(const std::string& server) {

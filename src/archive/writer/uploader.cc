@@ -11,7 +11,10 @@ Status Uploader::retry(const std::function<Status()>& attempt) {
   constexpr int64_t kLeastMs = 100, kMostMs = 2000;
   for (int64_t pause_ms = kLeastMs;; pause_ms = std::min(2 * pause_ms, kMostMs)) {
     const Status tried = attempt();
-    if (tried.ok()) return health_.recover(Health::kTransfer), Ok{};
+    if (tried.ok()) {
+      health_.recover(Health::kTransfer);
+      return Ok{};
+    }
     if (Status goes_on = pause_(0); !goes_on.ok()) return goes_on;
     health_.fail(Health::kTransfer, tried.error());
     if (Status goes_on = pause_(pause_ms); !goes_on.ok()) return goes_on;

@@ -53,17 +53,24 @@ MigrateLink::Opening MigrateLink::connect(ConnectOptions to, const std::string& 
   Result<int> begun = begin_connecting(to);
   if (!begun.ok()) return Opening::kFailed;
   fd_ = *begun;
-  if (!await(POLLOUT)) return close(), Opening::kFailed;
+  if (!await(POLLOUT)) {
+    close();
+    return Opening::kFailed;
+  }
   int error = 0;
   socklen_t size = sizeof error;
   if (getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0)
     return Opening::kDone;
-  return close(), Opening::kRefused;
+  close();
+  return Opening::kRefused;
 }
 
 bool MigrateLink::handshake() {
   while (tls_ != nullptr && !tls_->is_established()) {
-    if (!may_go_on(tls_->handshake())) return close(), false;
+    if (!may_go_on(tls_->handshake())) {
+      close();
+      return false;
+    }
   }
   return true;
 }
@@ -111,7 +118,10 @@ bool MigrateLink::flush() {
   const std::string bytes = std::exchange(out_, {});
   for (Bytes left = bytes; !left.empty();) {
     const TlsSession::Step step = send_some(left);
-    if (!may_go_on(step.outcome)) return close(), false;
+    if (!may_go_on(step.outcome)) {
+      close();
+      return false;
+    }
     left.remove_prefix(step.bytes);
   }
   return true;
@@ -122,16 +132,25 @@ std::optional<std::string> MigrateLink::read_line() {
   LineReader reader(kLineBytesMax);
   Bytes unread = in_, found;
   for (ParseStatus status{}; (status = reader.next(&unread, &found)) != ParseStatus::kDone;) {
-    if (status == ParseStatus::kMalformed) return close(), std::nullopt;
+    if (status == ParseStatus::kMalformed) {
+      close();
+      return std::nullopt;
+    }
     char piece[kReadBytes];
     const TlsSession::Step step = receive_some(piece);
-    if (!may_go_on(step.outcome)) return close(), std::nullopt;
+    if (!may_go_on(step.outcome)) {
+      close();
+      return std::nullopt;
+    }
     unread = in_.append(piece, step.bytes);
   }
   std::string line(found);
   in_.erase(0, in_.size() - unread.size());
   // Something else than a Redis has answered, and must not be taken to have stored a key.
-  if (line != "+OK" && !line.starts_with('-')) return close(), std::nullopt;
+  if (line != "+OK" && !line.starts_with('-')) {
+    close();
+    return std::nullopt;
+  }
   return line;
 }
 

@@ -16,7 +16,10 @@ namespace {
 // Nothing: the error is replied.
 std::optional<bloom::Filter> existing_filter(Context& cx, const Key& key) {
   const Entry* const entry = cx.keys.read(key);
-  if (entry == nullptr) return cx.reply.error(err::kBloomAbsent), std::nullopt;
+  if (entry == nullptr) {
+    cx.reply.error(err::kBloomAbsent);
+    return std::nullopt;
+  }
   if (!type_or_absent(cx, entry, Type::kBloom)) return std::nullopt;
   return bloom::filter_of(*entry);
 }
@@ -100,7 +103,10 @@ void cmd_bf_scandump(Context& cx, Args args) {
       integer_argument(cx, args[2], "Second argument must be numeric");
   if (!cursor) return;
   cx.reply.array(2);
-  if (*cursor == 0) return cx.reply.integer(1), cx.reply.bulk(header_of(*filter));
+  if (*cursor == 0) {
+    cx.reply.integer(1);
+    return cx.reply.bulk(header_of(*filter));
+  }
   const Bytes chunk =
       bits_from(*filter, static_cast<uint64_t>(*cursor) - 1).substr(0, kChunkBytesMax);
   cx.reply.integer(chunk.empty() ? 0 : *cursor + std::ssize(chunk));

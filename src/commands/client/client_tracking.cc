@@ -22,13 +22,17 @@ struct TrackingOptions {
 
 // False: the error is replied.
 bool parse_redirect(Context& cx, Bytes arg, TrackingMode* mode) {
-  if (mode->redirect != nullptr) return cx.reply.error(err::kRedirectOnce), false;
+  if (mode->redirect != nullptr) {
+    cx.reply.error(err::kRedirectOnce);
+    return false;
+  }
   const std::optional<int64_t> id = integer_argument(cx, arg);
   if (!id) return false;
   mode->redirect = cx.server.clients.find(static_cast<uint64_t>(*id));
   // The link to a replica or a master is listed as a client, but it cannot take messages.
   if (mode->redirect != nullptr && mode->redirect->peer == ClientInfo::Peer::kNone) return true;
-  return cx.reply.error(err::kRedirectNobody), false;
+  cx.reply.error(err::kRedirectNobody);
+  return false;
 }
 
 // Nothing: the error is replied.

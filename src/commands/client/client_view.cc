@@ -87,7 +87,10 @@ bool ClientFilter::read_ids(Context& cx, Args args, size_t* at, For what, Criter
     const bool is_option = what == For::kKill || known(args[*at], &field, &negated) ||
                            equal_ignore_case(args[*at], "skipme");
     if (!id && is_option && !criterion->ids.empty()) return true;
-    if (!id || (what == For::kKill && *id < 1)) return cx.reply.error(error), false;
+    if (!id || (what == For::kKill && *id < 1)) {
+      cx.reply.error(error);
+      return false;
+    }
     criterion->ids.push_back(*id);
   }
   return true;
@@ -107,7 +110,10 @@ bool ClientFilter::read_number(Context& cx, Bytes value, For, Criterion* criteri
   }
   const std::optional<int64_t> number = integer_argument(cx, value, texts.not_integer);
   if (!number) return false;
-  if (*number < 1) return cx.reply.error(texts.range), false;
+  if (*number < 1) {
+    cx.reply.error(texts.range);
+    return false;
+  }
   criterion->number = *number;
   return true;
 }
@@ -149,7 +155,10 @@ bool ClientFilter::read_value(Context& cx, Args args, size_t* at, For what, Crit
 std::optional<ClientFilter> ClientFilter::parse(Context& cx, Args args, For what) {
   ClientFilter filter;
   filter.skip_me_ = what == For::kKill;
-  const auto refuse = [&] { return cx.reply.error(err::kSyntax), std::nullopt; };
+  const auto refuse = [&] {
+    cx.reply.error(err::kSyntax);
+    return std::nullopt;
+  };
   for (size_t i = 2; i < args.size();) {
     const Bytes option = args[i++];
     if (i == args.size()) return refuse();

@@ -44,9 +44,15 @@ bool parse_cluster_scan(Context& cx, Args args, ClusterScan* scan) {
   for (size_t i = 2; i < args.size(); i += 2) {
     const auto option = args.argv().subspan(i, std::min<size_t>(2, args.size() - i));
     if (option.size() == 2 && equal_ignore_case(option[0], "slot")) {
-      if (scan->named_slot) return cx.reply.error(err::kScanSlotTwice), false;
+      if (scan->named_slot) {
+        cx.reply.error(err::kScanSlotTwice);
+        return false;
+      }
       scan->named_slot = parse_slot(option[1]);
-      if (!scan->named_slot) return cx.reply.error(err::kSlotOutOfRange), false;
+      if (!scan->named_slot) {
+        cx.reply.error(err::kSlotOutOfRange);
+        return false;
+      }
       scan->keep_to(*scan->named_slot);
     } else if (!parse_scan_arguments(cx, option, ScanExtra::kType, &scan->options)) {
       return false;

@@ -148,7 +148,10 @@ bool may_list_keys(Context& cx, uint32_t slot) {
   if (server.cluster.slots.state(slot) != SlotState::kMigrating ||
       !server.write_guards.has(WriteGuard::kStores))
     return true;
-  if (server.stores.awaits_fence()) return cx.reply.error(err::kAwaitsFence), false;
+  if (server.stores.awaits_fence()) {
+    cx.reply.error(err::kAwaitsFence);
+    return false;
+  }
   if (server.backups.replies_wait()) {
     server.shards[server.shards.index_of_slot(slot)]->log_needs.raise(
         AwaitedPositions::both(server.aof.log->appended()));

@@ -10,7 +10,10 @@ namespace cobnut {
 
 bool RowDefaults::find_start(Context& cx, Bytes field, std::string* start) const {
   const std::optional<std::string> number = start_of_increment(*catalog_, field);
-  if (!number) return cx.reply.error(error_of_uncomputed(field)), false;
+  if (!number) {
+    cx.reply.error(error_of_uncomputed(field));
+    return false;
+  }
   *start = *number;
   return true;
 }
@@ -22,7 +25,10 @@ bool RowDefaults::commit_new_row(Context& cx, const Key& key, HashEdit& hash, Ev
     if (column.default_kind == CatalogColumn::Default::kConstant && !hash.value(column.name))
       has_memory &= hash.set(column.name, column.constant) != HashEdit::Set::kNoMemory;
   }
-  if (!hash.committed(event) || !has_memory) return cx.reply.error(err::kOutOfMemory), false;
+  if (!hash.committed(event) || !has_memory) {
+    cx.reply.error(err::kOutOfMemory);
+    return false;
+  }
   Effects* const effects = cx.keys.effects();
   if (effects == nullptr || !effects->wants_records()) return true;
   const StoreRow row = store_row_of(*cx.keys.peek(key).entry, cx.keys.now_ms());

@@ -52,7 +52,10 @@ JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key,
   uint32_t deepest = 0;
   for (const Bytes text : texts) {
     Result<uint32_t> depth = json::pack(text, how, values_);
-    if (!depth.ok()) return refuse("ERR " + depth.error()), JsonValues();
+    if (!depth.ok()) {
+      refuse("ERR " + depth.error());
+      return JsonValues();
+    }
     deepest = std::max(deepest, *depth);
   }
   return {values_.bytes(), deepest};
@@ -60,7 +63,10 @@ JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key,
 
 json::Node JsonCall::root_of(const Entry* entry) {
   if (entry == nullptr) return {};
-  if (entry->type() != Type::kJson) return refuse(err::kJsonOtherType), json::Node();
+  if (entry->type() != Type::kJson) {
+    refuse(err::kJsonOtherType);
+    return json::Node();
+  }
   const json::Node root = json::root_of(*entry);
   allow_for(root.whole_size());
   return root;
@@ -122,7 +128,8 @@ void JsonCall::reply_value(json::Node value, JsonFormat format) {
   }
   each_child(value, [&](const json::Child& child) {
     if (is_object) reply.bulk(child.name());
-    return reply_value(child.value, format), true;
+    reply_value(child.value, format);
+    return true;
   });
 }
 

@@ -107,7 +107,11 @@ class JsonModel {
     path_ = "$";
     matches_ = {&root_};
     descends_ = run_.one_in(4);
-    if (descends_) path_ += "..", matches_.clear(), root_.add_descendants(matches_);
+    if (descends_) {
+      path_ += "..";
+      matches_.clear();
+      root_.add_descendants(matches_);
+    }
     for (uint64_t left = descends_ ? 1 : run_.below(3); left > 0; left--) {
       const int64_t index = run_.one_in(4) ? run_.between(-250, 250) : run_.between(-1, 2);
       const std::string name = some_name();
@@ -155,7 +159,8 @@ class JsonModel {
     int64_t index = run_.between(0, run_.one_in(2) ? 2 : 250);
     const int64_t last = index + run_.between(-1, 200);
     const auto insert = [&](Tree& t, int64_t at) {
-      return t.children.insert(t.children.begin() + at, 2, added), number(std::ssize(t.children));
+      t.children.insert(t.children.begin() + at, 2, added);
+      return number(std::ssize(t.children));
     };
     switch (run_.below(4)) {
       case 0:
@@ -169,15 +174,19 @@ class JsonModel {
       case 2:
         return expect_each("json.arrtrim", {std::to_string(index + 1), std::to_string(last + 1)},
                            '[', [&](Tree& t) {
-                             for (int64_t i = 0; Tree & child : t.children)
-                               child.is_deleted = i <= index || i > last + 1, i++;
-                             return t.sweep(), number(std::ssize(t.children));
+                             for (int64_t i = 0; Tree & child : t.children) {
+                               child.is_deleted = i <= index || i > last + 1;
+                               i++;
+                             }
+                             t.sweep();
+                             return number(std::ssize(t.children));
                            });
       default:
         expect_each("json.arrpop", {std::to_string(index)}, '[', [&](Tree& t) -> std::string {
           if (t.children.empty()) return "nil";
           Tree& popped = t.children[std::min<size_t>(index, t.children.size() - 1)];
-          return popped.is_deleted = true, in_quotes(popped.text());
+          popped.is_deleted = true;
+          return in_quotes(popped.text());
         });
         root_.sweep();
     }
@@ -196,14 +205,22 @@ class JsonModel {
       run_.expect({"json.del", "k", path_}, number(root_.sweep()));
       root_.is_deleted = root_.children.empty();
     } else if (choice == 1) {
-      expect_each("json.clear", {}, 0,
-                  [](Tree& t) { return t.children.clear(), t.number *= t.kind != 'i', ""; });
+      expect_each("json.clear", {}, 0, [](Tree& t) {
+        t.children.clear();
+        t.number *= t.kind != 'i';
+        return "";
+      });
     } else if (choice == 2 && !descends_ && !matches_.empty()) {
-      expect_each("json.merge", {given.text()}, 0,
-                  [&](Tree& t) { return t.merge(given), t.sweep(), ""; });
+      expect_each("json.merge", {given.text()}, 0, [&](Tree& t) {
+        t.merge(given);
+        t.sweep();
+        return "";
+      });
     } else {
-      expect_each("json.set", {given.text(), "xx"}, 0,
-                  [&](Tree& t) { return t.become(given), ""; });
+      expect_each("json.set", {given.text(), "xx"}, 0, [&](Tree& t) {
+        t.become(given);
+        return "";
+      });
     }
   }
 

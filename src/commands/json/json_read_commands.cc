@@ -30,7 +30,11 @@ GetRequest get_request(JsonCall& call) {
     const auto is = [&](Bytes option) {
       return !args[i].starts_with('$') && equal_ignore_case(args[i], option);
     };
-    const auto next = [&] { return ++i < args.size() ? args[i] : (call.refuse_arity(), Bytes()); };
+    const auto next = [&] {
+      if (++i < args.size()) return args[i];
+      call.refuse_arity();
+      return Bytes();
+    };
     if (is("indent")) {
       request.layout.indent = next();
     } else if (is("newline")) {
@@ -51,9 +55,16 @@ GetRequest get_request(JsonCall& call) {
 
 // False: a legacy path has no match.
 bool print_matches(json::Printer& printer, const json::Nodes& matches, bool is_legacy) {
-  if (is_legacy) return !matches.empty() && (printer.value(matches[0]), true);
+  if (is_legacy) {
+    if (matches.empty()) return false;
+    printer.value(matches[0]);
+    return true;
+  }
   printer.open('[');
-  for (const Node match : matches) printer.begin_element(), printer.value(match);
+  for (const Node match : matches) {
+    printer.begin_element();
+    printer.value(match);
+  }
   printer.close(']');
   return true;
 }
@@ -84,10 +95,16 @@ void cmd_json_get(JsonCall& call) {
     if (may_print && !print_matches(printer, matches, request.is_legacy))
       call.refuse(err::kJsonNoPath);
   };
-  if (request.paths.size() == 1) return print(request.paths[0].second), call.reply_text(text);
+  if (request.paths.size() == 1) {
+    print(request.paths[0].second);
+    return call.reply_text(text);
+  }
   printer.open('{');
   for (std::unordered_set<Bytes> seen; const auto& [name, path] : request.paths) {
-    if (seen.insert(name).second) printer.begin_member(name), print(path);
+    if (seen.insert(name).second) {
+      printer.begin_member(name);
+      print(path);
+    }
   }
   printer.close('}');
   call.reply_text(text);
@@ -196,8 +213,10 @@ void cmd_json_objkeys(JsonCall& call) {
   call.may_reply(read.matches);
   read.reply(kMisses, [&](Node object) {
     call.cx.reply.array(object.count());
-    each_child(object,
-               [&](const json::Child& each) { return call.cx.reply.bulk(each.name()), true; });
+    each_child(object, [&](const json::Child& each) {
+      call.cx.reply.bulk(each.name());
+      return true;
+    });
   });
 }
 

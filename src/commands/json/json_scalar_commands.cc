@@ -46,14 +46,18 @@ Node add_result(JsonCall& call, JsonResults& results, Event operation,
   if (is_integer_up_to(most, old) && is_integer_up_to(most, operand)) {
     if (const auto exact = exact_result(operation, old.integer(), operand.integer(), most))
       return results.add_integer(*exact);
-    if (!as_valkey) return call.refuse("ERR numeric overflow"), Node();
+    if (!as_valkey) {
+      call.refuse("ERR numeric overflow");
+      return Node();
+    }
   }
   const double a = old.real(), b = operand.real();
   const double result = operation == Event::kJsonNumincrby   ? a + b
                         : operation == Event::kJsonNummultby ? a * b
                                                              : std::pow(a, b);
-  return std::isfinite(result) ? results.add_double(result)
-                               : (call.refuse("ERR result is not a number"), Node());
+  if (std::isfinite(result)) return results.add_double(result);
+  call.refuse("ERR result is not a number");
+  return Node();
 }
 
 void reply_numbers(JsonCall& call, const json::Path& path, JsonResults& results) {

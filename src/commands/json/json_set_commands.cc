@@ -81,7 +81,8 @@ json::FloatWidth width_named(JsonCall& call, Bytes name) {
   for (const auto& [its_name, width] : kWidths) {
     if (equal_ignore_case(name, its_name)) return width;
   }
-  return call.refuse("ERR invalid FPHA type"), json::kFloat64;
+  call.refuse("ERR invalid FPHA type");
+  return json::kFloat64;
 }
 
 void cmd_json_set(JsonCall& call) {
@@ -90,7 +91,11 @@ void cmd_json_set(JsonCall& call) {
   std::optional<json::FloatWidth> width;
   for (size_t i = 4; i < args.size(); i++) {
     const auto is = [&](Bytes option) { return equal_ignore_case(args[i], option); };
-    const auto next = [&] { return ++i < args.size() ? args[i] : (call.refuse_arity(), Bytes()); };
+    const auto next = [&] {
+      if (++i < args.size()) return args[i];
+      call.refuse_arity();
+      return Bytes();
+    };
     if ((is("nx") || is("xx")) && wanted.may_add && wanted.may_replace) {
       (is("nx") ? wanted.may_replace : wanted.may_add) = false;
     } else if (is("fpha")) {
@@ -233,7 +238,10 @@ void cmd_json_del(JsonCall& call) {
   JsonWrite write(call);
   if (call.failed()) return;
   if (!write.root) return call.cx.reply.integer(0);
-  if (write.path.is_root()) return write.remove_key(), call.cx.reply.integer(1);
+  if (write.path.is_root()) {
+    write.remove_key();
+    return call.cx.reply.integer(1);
+  }
   write.each_match([&](const json::Location& match) { write.change.remove(match); },
                    json::Keep::kOutermost);
   if (call.failed()) return;

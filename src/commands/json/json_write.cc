@@ -26,7 +26,10 @@ bool append_name(std::string& path, Bytes name) {
 
 // False: a name cannot stand in a record.
 bool append_path(std::string& path, const json::Location& location) {
-  if (location.parent == nullptr) return path = "$", true;
+  if (location.parent == nullptr) {
+    path = "$";
+    return true;
+  }
   if (!append_path(path, *location.parent)) return false;
   if (location.parent->value.is(json::Kind::kObject)) return append_name(path, location.name());
   path += "[" + std::to_string(location.index) + "]";
@@ -34,7 +37,10 @@ bool append_path(std::string& path, const json::Location& location) {
 }
 
 bool append_path(std::string& path, const json::Change& change, const json::Edit& edit) {
-  if (edit.container == nullptr) return path = "$", true;
+  if (edit.container == nullptr) {
+    path = "$";
+    return true;
+  }
   if (!edit.adds() && edit.kind != EditKind::kTrim)
     return append_path(path, edit.container->below(edit.child()));
   return append_path(path, *edit.container) &&
@@ -63,8 +69,10 @@ void complete(std::pmr::vector<Bytes>& argv, const json::Edit& edit, json::Work&
     add(std::to_string(edit.index));
   }
   if (edit.kind == EditKind::kTrim) add(std::to_string(edit.index + edit.count - 1));
-  json::each_in_run(edit.new_values(), false,
-                    [&](const json::Child& each) { return add(text_of(each.value)), true; });
+  json::each_in_run(edit.new_values(), false, [&](const json::Child& each) {
+    add(text_of(each.value));
+    return true;
+  });
 }
 
 // The records of a change to a document. Each names one place by names and by indexes from the
@@ -119,8 +127,16 @@ bool JsonWrite::commit(Event event) {
   if (!may_apply(call_, key_, change)) return false;
   if (change.edits().empty()) return true;
   if (!wants_records()) return apply(event);
-  if (change.empties_root()) return apply(event) && (record_whole(), true);
-  if (has_plain_args && path.is_plain) return apply(event) && (record_verbatim(), true);
+  if (change.empties_root()) {
+    if (!apply(event)) return false;
+    record_whole();
+    return true;
+  }
+  if (has_plain_args && path.is_plain) {
+    if (!apply(event)) return false;
+    record_verbatim();
+    return true;
+  }
   const JsonRecords records = records_of(change, key_.bytes, call_);
   if (!apply(event)) return false;
   if (records.empty()) record_whole();
@@ -185,13 +201,15 @@ void JsonWrite::record_whole() {
 json::Node JsonResults::add_integer(json::Integer number) {
   char packed[json::kScalarRoom];
   const Bytes kept = call_.keep(Bytes(packed, json::put_integer(packed, number)));
-  return add(json::Node(kept.begin())), last_;
+  add(json::Node(kept.begin()));
+  return last_;
 }
 
 json::Node JsonResults::add_double(double number) {
   char packed[json::kScalarRoom];
   const Bytes kept = call_.keep(Bytes(packed, json::put_double(packed, number)));
-  return add(json::Node(kept.begin())), last_;
+  add(json::Node(kept.begin()));
+  return last_;
 }
 
 void JsonResults::reply_all(JsonFormat format) {

@@ -42,16 +42,22 @@ bool restore_options(Context& cx, Args args, RestoreOptions* options) {
     } else if (equal_ignore_case(args[i], "idletime") && more && options->past.frequency == -1) {
       const std::optional<int64_t> seconds = integer_argument(cx, args[++i]);
       if (!seconds) return false;
-      if (*seconds < 0) return cx.reply.error(err::kIdletimeRange), false;
+      if (*seconds < 0) {
+        cx.reply.error(err::kIdletimeRange);
+        return false;
+      }
       options->past.idle_seconds = *seconds;
     } else if (equal_ignore_case(args[i], "freq") && more && options->past.idle_seconds == -1) {
       const std::optional<int64_t> frequency = integer_argument(cx, args[++i]);
       if (!frequency) return false;
-      if (*frequency < 0 || *frequency > kFrequencyMax)
-        return cx.reply.error(err::kFreqRange), false;
+      if (*frequency < 0 || *frequency > kFrequencyMax) {
+        cx.reply.error(err::kFreqRange);
+        return false;
+      }
       options->past.frequency = static_cast<int>(*frequency);
     } else {
-      return cx.reply.error(err::kSyntax), false;
+      cx.reply.error(err::kSyntax);
+      return false;
     }
   }
   return true;

@@ -106,7 +106,10 @@ bool read_next_shard(Context& cx, uint64_t first_cursor, uint64_t* cursor,
     if (next == shards.size()) return false;
     index = next;
   }
-  if (cx.keys.holds(index)) return read(shards[index]->keyspace), true;
+  if (cx.keys.holds(index)) {
+    read(shards[index]->keyspace);
+    return true;
+  }
   const auto read_and_note_needs = [&](ShardGuard& guard) {
     read(shards[index]->keyspace);
     // The reply waits for what the command's own shards need, and now shows this one too (I28).

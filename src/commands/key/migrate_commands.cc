@@ -76,12 +76,18 @@ std::optional<KeyMigration> read_migration(Context& cx, Args args) {
   constexpr int64_t kUsualTimeoutMs = 1000;
   KeyMigration migration{.db = cx.keys.db(), .role_epoch = cx.server.replication.role_epoch.load()};
   const Bytes error = read_migrate_options(args.argv(), &migration);
-  if (!error.empty()) return cx.reply.error(error), std::nullopt;
+  if (!error.empty()) {
+    cx.reply.error(error);
+    return std::nullopt;
+  }
   const std::optional<int64_t> timeout_ms = integer_argument(cx, args[5]);
   const std::optional<int64_t> db = timeout_ms ? integer_argument(cx, args[4]) : std::nullopt;
   const std::optional<int64_t> port = db ? integer_argument(cx, args[2]) : std::nullopt;
   if (!port) return std::nullopt;
-  if (*port < 0 || *port > UINT16_MAX) return cx.reply.error(err::kNotInteger), std::nullopt;
+  if (*port < 0 || *port > UINT16_MAX) {
+    cx.reply.error(err::kNotInteger);
+    return std::nullopt;
+  }
   migration.target_db = *db;
   migration.to = {.host = std::string(args[1]),
                   .port = *port,

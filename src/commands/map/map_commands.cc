@@ -133,7 +133,10 @@ bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefiniti
     if (Status fits = check_maps(options); !fits.ok()) return fits;
     return server.maps.prepare(options);
   });
-  if (!changed.ok()) return cx.reply.error("ERR " + changed.error()), false;
+  if (!changed.ok()) {
+    cx.reply.error("ERR " + changed.error());
+    return false;
+  }
   const MapTablePointer before = server.maps.table();
   const std::vector<StorePointer> stores_before = server.stores.all();
   server.maps.follow(server.options.current());

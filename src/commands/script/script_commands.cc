@@ -14,7 +14,10 @@ namespace {
 // Brings a script into the store. nullptr: it does not compile, and the error is replied.
 std::shared_ptr<const Script> add_script(Context& cx, Bytes text, bool stays) {
   Result<std::shared_ptr<const Script>> script = load_script(text, stays);
-  if (!script.ok()) return cx.reply.error(script.error()), nullptr;
+  if (!script.ok()) {
+    cx.reply.error(script.error());
+    return nullptr;
+  }
   return std::move(*script);
 }
 

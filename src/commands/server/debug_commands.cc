@@ -384,7 +384,10 @@ constexpr ProtocolExample kExamples[] = {
     {"map",
      [](Context& cx) {
        cx.reply.map(3);
-       for (int i = 0; i < 3; i++) cx.reply.integer(i), cx.reply.boolean(i == 1);
+       for (int i = 0; i < 3; i++) {
+         cx.reply.integer(i);
+         cx.reply.boolean(i == 1);
+       }
      }},
     {"attrib",
      [](Context& cx) {

@@ -50,7 +50,10 @@ std::string marks_of(const std::vector<std::pair<std::string, bool>>& keys, uint
     marks.count = 0;
     for (const auto& [key, does_count] : keys) {
       if (slot_of(key_position(key)) >> (14 - shards_log2) != shard) continue;
-      if (marks.count % 8 == 0) counts.push_back(0), used.push_back(0);
+      if (marks.count % 8 == 0) {
+        counts.push_back(0);
+        used.push_back(0);
+      }
       if (does_count) counts.back() |= static_cast<char>(1 << marks.count % 8);
       marks.count++;
     }

@@ -17,7 +17,10 @@ struct IdmpParameter {
 
   // False: an error is replied.
   bool parse(Context& cx, Bytes text) {
-    if (value) return cx.reply.error_format(err::kIdmpLimitTwice, name), false;
+    if (value) {
+      cx.reply.error_format(err::kIdmpLimitTwice, name);
+      return false;
+    }
     value = integer_argument(cx, text);
     if (!value) return false;
     if (*value >= 1 && *value <= max) return true;

@@ -47,15 +47,20 @@ struct SugaddRequest {
 // Returns nothing if it has replied an error.
 std::optional<SugaddRequest> sugadd_request(Context& cx, Args args) {
   const std::optional<double> score = parse_double(args[3]);
-  if (!score) return cx.reply.error(err::kSuggestionScore), std::nullopt;
+  if (!score) {
+    cx.reply.error(err::kSuggestionScore);
+    return std::nullopt;
+  }
   SugaddRequest request{.text = args[2], .score = static_cast<float>(*score)};
   for (size_t i = 4; i < args.size(); i++) {
     if (equal_ignore_case(args[i], "incr")) {
       request.increments = true;
     } else if (!equal_ignore_case(args[i], "payload")) {
-      return reply_unknown_suggestion_option(cx, args[i]), std::nullopt;
+      reply_unknown_suggestion_option(cx, args[i]);
+      return std::nullopt;
     } else if (++i == args.size()) {
-      return cx.reply.error(err::kSyntax), std::nullopt;
+      cx.reply.error(err::kSyntax);
+      return std::nullopt;
     } else {
       request.payload = args[i];
     }
@@ -125,10 +130,14 @@ std::optional<SuggetOptions> sugget_options(Context& cx, Args args) {
       options.with_payloads = true;
     } else if (equal_ignore_case(args[i], "max")) {
       const int64_t max = ++i < args.size() ? parse_int(args[i]).value_or(0) : 0;
-      if (max < 1) return cx.reply.error(err::kSuggestionMax), std::nullopt;
+      if (max < 1) {
+        cx.reply.error(err::kSuggestionMax);
+        return std::nullopt;
+      }
       options.max = static_cast<size_t>(max);
     } else {
-      return reply_unknown_suggestion_option(cx, args[i]), std::nullopt;
+      reply_unknown_suggestion_option(cx, args[i]);
+      return std::nullopt;
     }
   }
   return options;

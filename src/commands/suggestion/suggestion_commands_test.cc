@@ -102,7 +102,11 @@ TEST_CASE("suggestions: RESTORE takes any order, but nothing that FT.SUGADD cann
     rdb::Writer out;
     rdb::ModuleWriter fields(out, rdb::kSuggestionsId);
     fields.number(count);
-    for (const std::string& text : texts) fields.text(text), fields.real(score), fields.text("");
+    for (const std::string& text : texts) {
+      fields.text(text);
+      fields.real(score);
+      fields.text("");
+    }
     fields.end();
     out.finish();
     return server.run({"restore", "k", "0", out.take(), "replace"});

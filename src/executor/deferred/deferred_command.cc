@@ -278,7 +278,8 @@ bool DeferredCommand::awaits_write_through() {
   if (!is_pipelined && !session_.closing &&
       request_wait_.prepare_to_run_again(monotonic_clock_ms())) {
     taken_.store(false);
-    return try_again(), true;
+    try_again();
+    return true;
   }
   const std::string error = request_wait_.tickets_error();
   if (error.empty()) return false;
@@ -462,9 +463,15 @@ bool MultiShardCommand::run_locked(Mailbox& me, std::vector<Message*>& replies) 
   command_->reply_into(&replies);
   execute(me);
   command_->reply_into(nullptr);
-  if (yields) return (new Continuation(*this))->yield(), false;
+  if (yields) {
+    (new Continuation(*this))->yield();
+    return false;
+  }
   for (ShardLock* lock : locks) lock->unlock(me);
-  if (!missing_.empty()) return finished(me), false;
+  if (!missing_.empty()) {
+    finished(me);
+    return false;
+  }
   delete this;
   return true;
 }

@@ -135,7 +135,10 @@ bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
 void evict_from_held(Server& server, Shard& held, int64_t budget_us) {
   DEBUG_ASSERT(held.lock.held());
   const auto with_lock = [&](Shard& shard, const auto& work) {
-    if (&shard == &held) return work(shard), true;
+    if (&shard == &held) {
+      work(shard);
+      return true;
+    }
     return try_with_shard(server, shard.lock.id(), [&] { work(shard); });
   };
   free_at_maxmemory(server, budget_us, &held, with_lock);

@@ -81,7 +81,10 @@ bool DemotionRound::run(Shard* written, const WithShardLock& with_lock,
 }
 
 DemotionRound::End DemotionRound::run_in_held(std::span<Shard* const> held) {
-  return demote(held, 0, [](Shard& shard, const auto& work) { return work(shard), true; });
+  return demote(held, 0, [](Shard& shard, const auto& work) {
+    work(shard);
+    return true;
+  });
 }
 
 DemotionRound::End DemotionRound::free_bytes(Shard& held, int64_t bytes,

@@ -93,7 +93,10 @@ class AbsentKeys {
     const std::optional<Found> found = peek_if_held(keys_, db, key);
     if (!found || *found) return false;
     const std::pair place(db, key.position);
-    if (!first_) return first_ = place, true;
+    if (!first_) {
+      first_ = place;
+      return true;
+    }
     return place != *first_ && others_.insert(place).second;
   }
 

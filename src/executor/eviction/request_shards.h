@@ -72,7 +72,10 @@ class ShardsOfRequest {
   // false if the shard is busy.
   template <typename F>
   bool try_with(Shard& shard, const F& f) const {
-    if (has(shard)) return f(shard), true;
+    if (has(shard)) {
+      f(shard);
+      return true;
+    }
     return try_with_shard(server_, shard.lock.id(), [&] { f(shard); });
   }
 

@@ -103,7 +103,10 @@ bool Sweeper::survey(uint64_t widening) {
     keys += here;
     if (here >= Probation::kKeysForRingMin) keys_in_rings += here;
   }
-  if (keys == 0) return sweep_.ask_for_survey(), false;
+  if (keys == 0) {
+    sweep_.ask_for_survey();
+    return false;
+  }
 
   const size_t count = server_.shards.size();
   const uint64_t size = sample_size(keys);
@@ -131,7 +134,10 @@ bool Sweeper::survey(uint64_t widening) {
     if (!is_free) keys_in_busy += keys * wanted / size;
     if (is_free && asked == 0) break;
   }
-  if (asked == 0) return sweep_.ask_for_survey(), true;
+  if (asked == 0) {
+    sweep_.ask_for_survey();
+    return true;
+  }
 
   const uint64_t at_bar = keys_at_bar(group_, keys) << widening;
   const bool has_bar = sample.ranks.size() >= std::min(asked, kRanksLeast);

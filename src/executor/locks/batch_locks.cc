@@ -44,8 +44,10 @@ BatchLocks::BatchLocks(Server& server, Mailbox& mailbox, LoopCounters& counters)
 [[gnu::noinline, gnu::flatten]] bool BatchLocks::try_lock(size_t index, LockMode mode) {
   if (has(index, mode)) return true;
   Shard& shard = *server_.shards[index];
-  if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_lock(mode))
-    return add(shard, mode), true;
+  if (has(index, LockMode::kShared) ? shard.lock.try_upgrade() : shard.lock.try_lock(mode)) {
+    add(shard, mode);
+    return true;
+  }
   busy_ = &shard;
   return false;
 }

@@ -22,8 +22,10 @@ class KeyUsage {
     readers_ = readers;
     if (readers == 0) [[likely]]
       return false;
-    if (--batches_to_sample_ == 0) [[unlikely]]
-      return draw_next_sample(), true;
+    if (--batches_to_sample_ == 0) [[unlikely]] {
+      draw_next_sample();
+      return true;
+    }
     readers_ &= HotKeyState::kTracker;
     return tracks();
   }

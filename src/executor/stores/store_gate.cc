@@ -336,7 +336,10 @@ bool StoreGate::insert_answers() {
   const bool is_paused = only_reads() && pauses_loads();
   const Bytes error =
       is_paused ? Bytes() : admit_rows(server_, attempt_.request.session, keys_, store_keys_);
-  if (!error.empty() && !only_reads()) return refuse(std::string(error)), false;
+  if (!error.empty() && !only_reads()) {
+    refuse(std::string(error));
+    return false;
+  }
   for (const Answer& answer : answers_) {
     const Mirror* const mirror = answer.store->mirror;
     const bool is_beyond_mirror =
@@ -345,8 +348,10 @@ bool StoreGate::insert_answers() {
     Keyspace& keyspace = keys_.at(answer.key);
     if (keyspace.peek(0, answer.key)) continue;  // it equals its row, or is named twice
     if (!(lends ? insert_temporary_row : keep_row)(server_, keys_, answer.key, *answer.row,
-                                                   answer.expiry_ms))
-      return refuse(std::string(err::kOutOfMemory)), false;
+                                                   answer.expiry_ms)) {
+      refuse(std::string(err::kOutOfMemory));
+      return false;
+    }
     if (lends) lent_.emplace_back(answer.key.bytes);
     keyspace.maps().just_loaded.insert(answer.key.position);
   }

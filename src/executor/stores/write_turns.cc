@@ -48,7 +48,8 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
   if (!error.empty()) {
     // The time in the queue may have caused the load's timeout.
     if (wait_->turn != nullptr && error == "STORE timeout") error = err::kStoreNotRun;
-    return leave_queues(), error;
+    leave_queues();
+    return error;
   }
   // A map may have changed since the last try. Then the request joins all queues anew.
   const auto has_joined = [this](const Wanted& each) {
@@ -59,8 +60,10 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
   for (const Wanted& each : wanted_) {
     SignalPointer signal = obstacle(each);
     if (signal == nullptr) continue;
-    if (!gate_.wait_for(std::move(signal), each.store->timeout_ms.load(), now_ms))
-      return leave_queues(), std::string(err::kStoreNotRun);
+    if (!gate_.wait_for(std::move(signal), each.store->timeout_ms.load(), now_ms)) {
+      leave_queues();
+      return std::string(err::kStoreNotRun);
+    }
     must_queue = true;
   }
   if (must_queue && wait_->turn == nullptr) {

@@ -12,7 +12,10 @@ namespace cobnut::testing {
 struct FakeStore final : Store {
   using Store::Store;
 
-  bool submit(FetchPointer fetch) override { return asked.push_back(std::move(fetch)), true; }
+  bool submit(FetchPointer fetch) override {
+    asked.push_back(std::move(fetch));
+    return true;
+  }
   void wake() override {}
   std::string load_outage() const override { return {}; }
   std::string write_outage() const override { return {}; }

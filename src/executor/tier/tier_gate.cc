@@ -125,7 +125,10 @@ TierGate::Verdict TierGate::open() {
   find_stubs();
   if (cold_.empty()) return Verdict::kRuns;
   if (runs_commands(*attempt_.request.spec) && !fits_memory()) find_stubs(false);
-  if (!fits_memory()) return refuse(err::kTierTooMuch), Verdict::kRefused;
+  if (!fits_memory()) {
+    refuse(err::kTierTooMuch);
+    return Verdict::kRefused;
+  }
   const auto lacks_some = [this] {
     return !std::ranges::all_of(cold_, &tier::ValueLoad::has_value, &Cold::load);
   };
@@ -133,12 +136,17 @@ TierGate::Verdict TierGate::open() {
   if (lacks_some() && !(take_faults_of_wait() && survives_faults(may_evict)))
     return Verdict::kRefused;
   if (lacks_some()) {
-    if (may_wait()) return sleep(), Verdict::kWaits;
+    if (may_wait()) {
+      sleep();
+      return Verdict::kWaits;
+    }
     read_in_place(script_yield());
     if (!survives_faults(may_evict)) return Verdict::kRefused;
   }
-  if (needs_admission_ && !memory_admits(attempt_.request, attempt_.keys, attempt_.server))
-    return refuse(err::kOutOfMemory), Verdict::kRefused;
+  if (needs_admission_ && !memory_admits(attempt_.request, attempt_.keys, attempt_.server)) {
+    refuse(err::kOutOfMemory);
+    return Verdict::kRefused;
+  }
   return Verdict::kRuns;
 }
 
@@ -317,7 +325,9 @@ void TierGate::make_up_for(const Cold& cold, MapNumber map) {
     return;
   const ShardsOfRequest held(attempt_.request, attempt_.keys, server);
   const auto with_lock = [&](Shard& other, const auto& work) {
-    return &other == &shard ? (work(other), true) : held.try_with(other, work);
+    if (&other != &shard) return held.try_with(other, work);
+    work(other);
+    return true;
   };
   const auto run = [&](const DemotionRound& round) {
     const auto bytes = static_cast<int64_t>(cold.load->weight());

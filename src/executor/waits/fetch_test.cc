@@ -106,7 +106,11 @@ TEST_CASE_FIXTURE(Fetching, "an answer from before a change of the key or the ro
   run(wish);
   for (size_t i = 0; i < 6; i++) {
     if (i % 3 == 1) fetches.outdate("key");
-    i % 3 == 2 ? void(role_epoch++) : fetches.cancel("key");
+    if (i % 3 == 2) {
+      role_epoch++;
+    } else {
+      fetches.cancel("key");
+    }
     answer(i, "old");
   }
   answer(6, "new");

@@ -210,7 +210,10 @@ class alignas(8) Entry {
     const auto wanted = std::bit_cast<uint64_t>(after);
     auto* const word = reinterpret_cast<uint64_t*>(this);
     if (wanted == expected) return true;
-    if (!compares) return __atomic_store_n(word, wanted, __ATOMIC_RELEASE), true;
+    if (!compares) {
+      __atomic_store_n(word, wanted, __ATOMIC_RELEASE);
+      return true;
+    }
     return __atomic_compare_exchange_n(word, &expected, wanted, false, __ATOMIC_RELEASE,
                                        __ATOMIC_RELAXED);
   }

@@ -389,7 +389,10 @@ Status AofManager::follow(const Options& before, const Options& after) {
   if (after.appendonly && before.appendonly && after.dir != before.dir)
     status = change_directory(after);
   if (!after.appendonly && before.appendonly) turn_off(before);
-  if (!status.ok()) return copy_options(before), status;
+  if (!status.ok()) {
+    copy_options(before);
+    return status;
+  }
   server_.aof.gates_replies.store(after.appendonly && always_.load());
   release_all();
   return Ok{};

@@ -226,7 +226,10 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
     if (!written.ok()) return written;
   }
   // The origin precedes the evictions, and after the last save no replica may hear of them.
-  if (lacks_keys && origin.is_whole()) return file->reset(), write_dump_at(server, path, {});
+  if (lacks_keys && origin.is_whole()) {
+    file->reset();
+    return write_dump_at(server, path, {});
+  }
   const Status finished = (*file)->finish();
   return finished.ok() ? (*file)->replace() : finished;
 }

@@ -19,7 +19,11 @@ struct CountedSender {
   }
   bool succeeds = true;
   int turns = 0, wakes = 0, delivered = 0;
-  InlineSender way{[this] { return turns++, succeeds; }, [this] { wakes++; }};
+  InlineSender way{[this] {
+                     turns++;
+                     return succeeds;
+                   },
+                   [this] { wakes++; }};
 };
 
 TEST_CASE(

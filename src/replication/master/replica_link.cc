@@ -102,8 +102,10 @@ void ReplicaLink::send() {
 
 // False: there is nothing to write, or the socket takes nothing now.
 bool ReplicaLink::write_some() {
-  if (const FeatureRow* const lost = peer_.lost_feature())
-    return close("it lacks " + std::string(lost->name) + ": upgrade it"), false;
+  if (const FeatureRow* const lost = peer_.lost_feature()) {
+    close("it lacks " + std::string(lost->name) + ": upgrade it");
+    return false;
+  }
   if (text_at_ == text_.size()) fill();
   if (stream_.closing()) return false;
   if (translator_ && text_.empty() && state_ == State::kOnline && !reader_->is_lost())

@@ -173,7 +173,10 @@ TEST_CASE("replicas: try_send() leaves to send() what the socket does not take")
                {"capa", "psync2", "capa", "cobnut", "capa", "cobnut-streams"});
   CHECK(replica.read_line() == "+CONTINUE " + master.id);
   const auto try_send = [&](const std::string& text) {
-    return master.holds([&] { return master.backlog.append(text), master.replicas.try_send(); });
+    return master.holds([&] {
+      master.backlog.append(text);
+      return master.replicas.try_send();
+    });
   };
   const auto is_caught_up = [&] { return master.replicas.are_caught_up(); };
   CHECK(master.holds(is_caught_up));

@@ -109,7 +109,10 @@ class Prover {
   // Returns whether `into` has changed.
   bool merge(Registers& into, const Registers& from) {
     steps_ += from.size();
-    if (into.empty()) return into = from, true;
+    if (into.empty()) {
+      into = from;
+      return true;
+    }
     bool has_changed = false;
     for (size_t i = 0; i < from.size(); i++) {
       const Register both{join(into[i].value, from[i].value),
@@ -196,8 +199,10 @@ class Prover {
   AbstractList get_list(size_t first, size_t count) {
     OpenResults last{.first = first + count - 1};
     if (count == 0) {
-      if (!open_results_ || open_results_->first < first)
-        return refuse(kUnexpectedBytecode), AbstractList();
+      if (!open_results_ || open_results_->first < first) {
+        refuse(kUnexpectedBytecode);
+        return AbstractList();
+      }
       last = std::move(*open_results_);
       open_results_.reset();
     }

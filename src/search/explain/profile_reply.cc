@@ -89,7 +89,10 @@ class ProfileWriter {
     if (has_terms) write_terms(node);
     if (is_leaf(node)) return 1;
     reply_.simple("Child iterators");
-    if (!is_folded) return reply_.array(node.children), 1;
+    if (!is_folded) {
+      reply_.array(node.children);
+      return 1;
+    }
     reply_.bulk("The number of iterators in the union is " + std::to_string(node.children));
     return 1 + size_t{node.children};
   }

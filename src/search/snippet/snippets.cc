@@ -102,7 +102,10 @@ class SnippetPlan {
   // Only as an array can a JSON string be told from the text of a JSON array.
   bool add_load(LoadItem& load) {
     const Field* const field = definition_.find(load.source);
-    if (field != nullptr && field->type != FieldType::kText) return names_.insert(load.name), false;
+    if (field != nullptr && field->type != FieldType::kText) {
+      names_.insert(load.name);
+      return false;
+    }
     SnippetColumn* const column =
         add_column(field != nullptr ? field->identifier : load.source, load.name);
     if (column != nullptr && definition_.on == KeyType::kJson) {
@@ -247,7 +250,10 @@ class RowRewriter {
     }
     json::Node value(packed.data());
     if (column.wants_first) {
-      const auto take = [&](const json::Child& first) { return value = first.value, false; };
+      const auto take = [&](const json::Child& first) {
+        value = first.value;
+        return false;
+      };
       json::each_child(value, take);
     }
     if (value.is(json::Kind::kNull)) return {};

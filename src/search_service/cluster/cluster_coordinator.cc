@@ -214,7 +214,10 @@ void ClusterCoordinator::note_uses(const std::vector<std::string>& keys) {
 
 std::vector<std::string> ClusterCoordinator::tag_values(const IndexPointer& index,
                                                         search::FieldNumber field) {
-  const auto is_less = [&](Bytes a, Bytes b) { return task_.step(2), a < b; };
+  const auto is_less = [&](Bytes a, Bytes b) {
+    task_.step(2);
+    return a < b;
+  };
   std::vector<std::string> all;
   for (NodeAnswer& answer :
        ask_about(index, {.kind = NodeRequest::Kind::kListTags, .tag_field = field})) {

@@ -101,7 +101,10 @@ Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
   const bool has_counts = std::exchange(awaits_counts_, false);
   if (reply.kind == StreamItem::Kind::kError && !(has_counts && is_unavailable_command(reply.text)))
     return Error{is_of_login ? kPasswordRefused : failure_in(reply.text).cause};
-  if (greetings_ > 1) return greetings_--, Ok{};
+  if (greetings_ > 1) {
+    greetings_--;
+    return Ok{};
+  }
   if (has_counts || (greetings_ == 1 && reply.text == "OK")) {
     if (has_counts) take_counts(reply.text, events);
     // The first counts must be older than the reset with which the stream begins.

@@ -130,8 +130,14 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
   };
   if (const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys.now_ms()))
     return keys.peek(key) ? mirror_.end_load(key) : put(keys, key, if_live(unsent->row));  // O2
-  if (fetch == nullptr || (!fetch->is_outdated && shard.fetches.find(key.bytes) != fetch))
-    return is_last_attempt_ ? void(drop_row(shard, key)) : cancelled_.push_back(key);
+  if (fetch == nullptr || (!fetch->is_outdated && shard.fetches.find(key.bytes) != fetch)) {
+    if (is_last_attempt_) {
+      drop_row(shard, key);
+    } else {
+      cancelled_.push_back(key);
+    }
+    return;
+  }
   if (!fetch->error.empty())
     return fail(key, MirrorState::kFailing,
                 "key '" + printable(key.bytes, 100) + "': " + fetch->error);

@@ -72,7 +72,10 @@ bool MirrorLoader::retry_failed() {
     names.push_back(std::move(failed_.extract(failed_.begin()).value()));
     failed_bytes_ -= Mirror::bytes_of(names.back());
   }
-  if (!load(names)) return note_failed(std::move(names)), false;
+  if (!load(names)) {
+    note_failed(std::move(names));
+    return false;
+  }
   if (failed_.empty()) mirror_.set_trouble(MirrorState::kWhole, {});
   return true;
 }

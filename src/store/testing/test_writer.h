@@ -71,7 +71,10 @@ class FakeDatabase {
   bool answer_all(int client, std::string& input) {
     char piece[4096];
     const ssize_t got = recv(client, piece, sizeof piece, 0);
-    if (got <= 0) return input.clear(), false;
+    if (got <= 0) {
+      input.clear();
+      return false;
+    }
     input.append(piece, static_cast<size_t>(got));
     Bytes rest = input;
     std::string replies;
@@ -85,7 +88,10 @@ class FakeDatabase {
 
   std::string answer(std::span<const ParsedReply> argv) {
     const Bytes command = argv[0].text;
-    if (command == "PUT" || command == "DEL") return queue(argv), "+QUEUED";
+    if (command == "PUT" || command == "DEL") {
+      queue(argv);
+      return "+QUEUED";
+    }
     if (command == "EXEC") return commit();
     if (command == "CLAIM" || command == "FENCE" || command == "MGET") note(command);
     if (command == "CLAIM") return claim_reply;
@@ -93,7 +99,10 @@ class FakeDatabase {
     if (command == "PEXPIRETIME") return ":-1";
     if (command == "COLUMNS") return "*2\r\n$1\r\nx\r\n$1\r\ny";
     if (command == "CATALOG") return catalog();
-    if (command == "WAS" || command == "KEEP") return note_condition(argv), "+QUEUED";
+    if (command == "WAS" || command == "KEEP") {
+      note_condition(argv);
+      return "+QUEUED";
+    }
     if (command == "PING") {
       pings++;
       pings.notify_all();

@@ -91,7 +91,8 @@ bool Filter::add(Hashes item) const {
   if (layer.items++ >= layer.capacity) return false;
   memcpy(bits - sizeof layer, &layer, sizeof layer);
   return each_bit(head().kind, layer, item, [&](size_t byte, int mask) {
-    return bits[byte] = static_cast<char>(bits[byte] | mask), true;
+    bits[byte] = static_cast<char>(bits[byte] | mask);
+    return true;
   });
 }
 

@@ -34,7 +34,8 @@ bool overwrite_in_place(const Edit& edit) {
   const Node old = edit.child().value;
   const Bytes value = Node(edit.values).bytes();
   if (old.is_branch() || old.size() != value.size() || value.size() > kPackedBytesMax) return false;
-  return put_bytes(const_cast<char*>(old.begin()), value), true;
+  put_bytes(const_cast<char*>(old.begin()), value);
+  return true;
 }
 
 }  // namespace
@@ -99,7 +100,10 @@ bool Change::apply(Document* document, Buffer& out) {
   document_ = document;
   prepare_edits();
   const Edit::Kind of_root = edits_.front().kind;
-  if (root_.is_branch() && of_root == Edit::Kind::kDescend) return rewrite_branch(root_, out), true;
+  if (root_.is_branch() && of_root == Edit::Kind::kDescend) {
+    rewrite_branch(root_, out);
+    return true;
+  }
   rewrite_run(root_.bytes(), edits_in(nullptr), out);
   return root_.is_branch() && of_root == Edit::Kind::kExtend;
 }
@@ -159,12 +163,20 @@ int64_t Change::rewrite_run(Bytes run, Edits edits, Buffer& out) {
 const char* Change::rewrite_children(const Edit& edit, Buffer& out) {
   if (edit.kind == Edit::Kind::kAdd)
     write_name(out, added_name(edit), hash_of_name(added_name(edit)), naming_);
-  if (edit.adds()) return out.append(edit.new_values()), edit.at;
+  if (edit.adds()) {
+    out.append(edit.new_values());
+    return edit.at;
+  }
   const Child first = edit.child();
   if (edit.kind != Edit::Kind::kRemove) out.append(first.packed_name());
-  if (edit.kind == Edit::Kind::kDescend) return rewrite(first.value, out), first.value.end();
-  if (edit.kind == Edit::Kind::kExtend)
-    return rewrite_string(first.value, Node(edit.values).text(), out), first.value.end();
+  if (edit.kind == Edit::Kind::kDescend) {
+    rewrite(first.value, out);
+    return first.value.end();
+  }
+  if (edit.kind == Edit::Kind::kExtend) {
+    rewrite_string(first.value, Node(edit.values).text(), out);
+    return first.value.end();
+  }
   out.append(edit.new_values());
   const char* end = first.value.begin();  // several children are elements, so no name follows
   for (uint32_t i = 0; i < edit.count; i++, end = Node(end).end()) {

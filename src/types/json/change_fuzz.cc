@@ -60,7 +60,8 @@ void check_lookups(Node value, Work& work) {
     ASSERT(found && found->begin == child.begin);
     bytes += child.packed_name().size() + child.value.whole_size();
     check_lookups(child.value, work);
-    return ++count, true;
+    ++count;
+    return true;
   });
   ASSERT(bytes == value.whole_size() && count == value.count());
 }

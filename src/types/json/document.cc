@@ -27,7 +27,10 @@ void number_elements(std::span<BranchLeaf> leaves, size_t first, size_t end) {
     return;
   }
   uint32_t index = first == 0 ? 0 : leaves[first - 1].first + leaves[first - 1].count;
-  for (BranchLeaf& leaf : leaves.subspan(first)) leaf.first = index, index += leaf.count;
+  for (BranchLeaf& leaf : leaves.subspan(first)) {
+    leaf.first = index;
+    index += leaf.count;
+  }
 }
 
 void move_leaves(BranchLeaf* to, std::span<const BranchLeaf> leaves) {
@@ -109,7 +112,8 @@ BranchLeaf Document::make_leaf(Branch& branch, Bytes children) {
   each_in_run(children, branch.is_object, [&](const Child& child) {
     leaf.size += static_cast<uint32_t>(size_in_leaf(child));
     if (child.value.is_branch()) leaf.whole_bytes += child.value.branch()->whole_bytes;
-    return ++leaf.count, true;
+    ++leaf.count;
+    return true;
   });
   if (leaf.count == 0) return leaf;
   char* to = leaf.data = allocate(leaf.size);
@@ -119,7 +123,8 @@ BranchLeaf Document::make_leaf(Branch& branch, Bytes children) {
       if (!needs_branch(child.value)) return true;
       to = put_branch(put_bytes(to, {copied, child.value.begin()}), child.value);
       leaf.whole_bytes += Node(to - kHeadBytesMax).branch()->whole_bytes;
-      return copied = child.value.end(), true;
+      copied = child.value.end();
+      return true;
     });
   }
   put_bytes(to, {copied, children.end()});
@@ -166,7 +171,8 @@ void Document::index_members(Branch& branch, size_t first) {
       const uint64_t hash = hash_of_name(member.name());
       uint32_t& slot = branch.probe(hash, [&](uint32_t leaf) { return leaf == number; });
       branch.slots_used += slot == 0;
-      return slot = Branch::slot_for(hash, number), true;
+      slot = Branch::slot_for(hash, number);
+      return true;
     });
   }
 }
@@ -244,7 +250,10 @@ void Document::free_leaf(Branch& branch, const BranchLeaf& leaf) {
 void Document::free_branches(Node value) {
   if (!value.is_branch()) return;
   Branch& branch = *value.branch();
-  const auto free_child = [&](const Child& child) { return free_branches(child.value), true; };
+  const auto free_child = [&](const Child& child) {
+    free_branches(child.value);
+    return true;
+  };
   for (const BranchLeaf& leaf : branch.leaves) {
     if (leaf.whole_bytes > leaf.size) each_in_run(leaf.bytes(), branch.is_object, free_child);
     free_leaf(branch, leaf);

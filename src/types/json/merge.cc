@@ -17,7 +17,8 @@ void write_without_nulls(Buffer& out, Node value) {
     if (member.value.is(Kind::kNull)) return true;
     out.append(member.packed_name());
     write_without_nulls(out, member.value);
-    return ++count, true;
+    ++count;
+    return true;
   });
   end_container(out, begin, Kind::kObject, count);
 }

@@ -54,7 +54,10 @@ class NameSketch {
     Candidate& candidate = candidates_[hash % candidates_.size()];
     const auto mark = static_cast<uint32_t>(hash / candidates_.size());
     if (candidate.mark != mark) {
-      if (candidate.credit > 0) return candidate.credit--, false;
+      if (candidate.credit > 0) {
+        candidate.credit--;
+        return false;
+      }
       candidate = {.mark = mark};
     }
     if (candidate.keys.test(key % kBits)) return false;

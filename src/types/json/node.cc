@@ -12,7 +12,10 @@ uint32_t Node::count() const {
   const size_t width = row().length_bytes;
   if (width > 1) return static_cast<uint32_t>(load_unsigned(at_ + 1 + width, width));
   uint32_t children = 0;
-  each_in_run(content(), is(Kind::kObject), [&](const Child&) { return ++children, true; });
+  each_in_run(content(), is(Kind::kObject), [&](const Child&) {
+    ++children;
+    return true;
+  });
   return children;
 }
 
@@ -32,7 +35,9 @@ std::optional<Child> find_member(Node object, Bytes name, size_t* passed) {
   std::optional<Child> found;
   const auto differs = [&](const Child& child) {
     ++*passed;
-    return !same_bytes(child.name(), name) || (found = child, false);
+    if (!same_bytes(child.name(), name)) return true;
+    found = child;
+    return false;
   };
   const auto has_it = [&](uint32_t run) {
     return !each_in_run(object.run(run), true, differs, run);

@@ -135,8 +135,10 @@ Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackOptions& h
 
 Result<uint32_t> pack(Bytes text, const PackOptions& how, Buffer& out) {
   if (const std::optional<int64_t> number = parse_int(text);
-      number && out.room(kScalarRoom) != nullptr)
-    return write_integer(out, *number), 0;
+      number && out.room(kScalarRoom) != nullptr) {
+    write_integer(out, *number);
+    return 0;
+  }
   static const bool can_parse = choose_simdjson_implementation();
   if (!can_parse) return Error{"this build of simdjson has no parser for this processor"};
   static thread_local dom::parser kept;

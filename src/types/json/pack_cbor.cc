@@ -48,10 +48,12 @@ class CborPacker {
     if (!head) return false;
     switch (head->major) {
       case Major::kUnsigned:
-        return write_integer(out_, head->argument), true;
+        write_integer(out_, head->argument);
+        return true;
       case Major::kNegative:
-        return head->argument <= INT64_MAX &&
-               (write_integer(out_, -1 - Integer{head->argument}), true);
+        if (head->argument > INT64_MAX) return false;
+        write_integer(out_, -1 - Integer{head->argument});
+        return true;
       case Major::kArray:
         return depth_left > 0 && array(head->argument, depth_left - 1);
       case Major::kMap:
@@ -62,7 +64,9 @@ class CborPacker {
         return simple(*head);
       default:
         const std::optional<Bytes> text = take_string(head, Major::kText);
-        return text && (write_string(out_, *text), true);
+        if (!text) return false;
+        write_string(out_, *text);
+        return true;
     }
   }
 
@@ -89,7 +93,11 @@ class CborPacker {
     return major == Major::kBytes || is_utf8(bytes) ? std::optional(bytes) : std::nullopt;
   }
 
-  bool real(double number) { return std::isfinite(number) && (write_double(out_, number), true); }
+  bool real(double number) {
+    if (!std::isfinite(number)) return false;
+    write_double(out_, number);
+    return true;
+  }
 
   // An encoder narrows a single double only where nothing is lost, so it is taken exactly.
   bool simple(const CborHead& head) {
@@ -98,7 +106,9 @@ class CborPacker {
     if (head.argument_bytes >= 2)
       return real(float_of_bits(head.argument, width_of(head.argument_bytes)));
     const uint64_t which = head.argument - kFalse;
-    return which < std::size(kValues) && (out_.append(kValues[which]), true);
+    if (which >= std::size(kValues)) return false;
+    out_.append(kValues[which]);
+    return true;
   }
 
   bool array(uint64_t count, uint32_t depth_left) {
@@ -106,7 +116,8 @@ class CborPacker {
     for (uint64_t i = 0; i < count; i++) {
       if (!value(depth_left)) return false;
     }
-    return end_container(out_, begin, Kind::kArray, static_cast<uint32_t>(count)), true;
+    end_container(out_, begin, Kind::kArray, static_cast<uint32_t>(count));
+    return true;
   }
 
   bool object(uint64_t count, uint32_t depth_left) {
@@ -117,7 +128,8 @@ class CborPacker {
       writer.name(*name);
       if (!value(depth_left)) return false;
     }
-    return writer.end(), true;
+    writer.end();
+    return true;
   }
 
   // Redis gives every array of floats the narrowest type that holds them exactly, also without
@@ -137,8 +149,8 @@ class CborPacker {
         return false;
       }
     }
-    return end_container(out_, begin, Kind::kArray, static_cast<uint32_t>(data->size() / bytes)),
-           true;
+    end_container(out_, begin, Kind::kArray, static_cast<uint32_t>(data->size() / bytes));
+    return true;
   }
 
   const Naming& naming_;

@@ -43,7 +43,10 @@ int digits_in(uint64_t value) {
   return put_up_to_8(to, value % kEight, 8);
 }
 
-char* put_sign(char* to, bool is_negative) { return *to = '-', to + is_negative; }
+char* put_sign(char* to, bool is_negative) {
+  *to = '-';
+  return to + is_negative;
+}
 
 char* put_signed(char* to, bool is_negative, uint64_t magnitude) {
   return put_digits(put_sign(to, is_negative), magnitude, digits_in(magnitude));
@@ -66,7 +69,10 @@ char* put_with_point(char* to, uint64_t digits, int count, int before_point) {
     to = put_bytes(put_with_point(to, digits, count, 1), "e");
     return put_signed(to, point < 1, static_cast<uint64_t>(std::abs(point - 1)));
   }
-  if (point <= 0) return put_bytes(to, "0.000000"), put_digits(to + 2 - point, digits, count);
+  if (point <= 0) {
+    put_bytes(to, "0.000000");
+    return put_digits(to + 2 - point, digits, count);
+  }
   if (point < count) return put_with_point(to, digits, count, point);
   return put_bytes(put_digits(to, digits * kPowersOfTen[decimal.exponent], point), ".0");
 }
@@ -184,7 +190,8 @@ size_t estimate_text_size(Node value) {
   if (value.is(Kind::kString) && value.whole_size() > kPackedBytesMax) return value.whole_size();
   if (!value.is_branch()) {
     Buffer text;
-    return print(text, value), text.size();
+    print(text, value);
+    return text.size();
   }
   const Branch& branch = *value.branch();
   size_t total = 0, unsampled = 0;

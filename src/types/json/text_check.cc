@@ -13,7 +13,9 @@ namespace cobnut::json {
 namespace {
 
 bool take_prefix(Bytes& rest, Bytes word) {
-  return rest.starts_with(word) && (rest.remove_prefix(word.size()), true);
+  if (!rest.starts_with(word)) return false;
+  rest.remove_prefix(word.size());
+  return true;
 }
 
 bool take_digits(Bytes& rest) {
@@ -59,7 +61,10 @@ class TextChecker {
   void skip_blanks() {
     rest.remove_prefix(std::min(rest.find_first_not_of(" \t\n\r"), rest.size()));
   }
-  bool take(Bytes word) { return skip_blanks(), take_prefix(rest, word); }
+  bool take(Bytes word) {
+    skip_blanks();
+    return take_prefix(rest, word);
+  }
   void copy_up_to_here() {
     mended += Bytes(copied_, rest.data());
     copied_ = rest.data();
@@ -147,7 +152,8 @@ bool take_escape(Bytes& rest, char quote, std::string& to) {
   if (rest.empty()) return false;
   if (const size_t at = Bytes("bfnrt/\\").find(rest[0]); at != Bytes::npos || rest[0] == quote) {
     to += at == Bytes::npos ? quote : "\b\f\n\r\t/\\"[at];
-    return rest.remove_prefix(1), true;
+    rest.remove_prefix(1);
+    return true;
   }
   uint32_t code = take_code_unit(rest).value_or(kLow);
   if (code - kLow < kSurrogates) return false;

@@ -118,7 +118,10 @@ MemberFinder::MemberFinder(Node object, Node names, Work& work) : object_(object
   };
   if (object.is_branch() || !has_many(names) || !has_many(object)) return;
   work.spend(kStepsToBisect * object.count());
-  each_child(object, [&](const Child& member) { return sorted_.push_back(member), true; });
+  each_child(object, [&](const Child& member) {
+    sorted_.push_back(member);
+    return true;
+  });
   std::ranges::sort(sorted_, {}, &Child::name);
 }
 

@@ -90,7 +90,10 @@ class Work {
   void refunded(const Task& task) {
     const int64_t steps = steps_, locations = locations_;
     task();
-    if (!failed()) steps_ = steps, locations_ = locations;
+    if (!failed()) {
+      steps_ = steps;
+      locations_ = locations;
+    }
   }
   bool spend_location() { return (--locations_ >= 0 || fail_by_locations()) && spend(1); }
   bool fail(std::string error);  // keeps the first error, and always returns false

@@ -161,12 +161,27 @@ bool CompactionWalk::slice() {
 
 // False: nothing was left.
 bool CompactionWalk::step() {
-  if (partial_copy_) return copy_part(), true;
-  if (frozen_copy_) return copy_frozen(), true;
-  if (cold_batch_ == ColdBatch::kIsRead) return visit_cold(), true;
-  if (!waiting_.empty()) return visit(waiting_.extract(waiting_.begin()).value()), true;
+  if (partial_copy_) {
+    copy_part();
+    return true;
+  }
+  if (frozen_copy_) {
+    copy_frozen();
+    return true;
+  }
+  if (cold_batch_ == ColdBatch::kIsRead) {
+    visit_cold();
+    return true;
+  }
+  if (!waiting_.empty()) {
+    visit(waiting_.extract(waiting_.begin()).value());
+    return true;
+  }
   const auto next = std::ranges::find_if(cursors_, &std::optional<Position>::has_value);
-  if (next != cursors_.end()) return visit_segment(static_cast<int>(next - cursors_.begin())), true;
+  if (next != cursors_.end()) {
+    visit_segment(static_cast<int>(next - cursors_.begin()));
+    return true;
+  }
   if (!cold_.empty()) cold_batch_ = ColdBatch::kAwaitsRead;
   return !cold_.empty();
 }
@@ -250,7 +265,10 @@ bool CompactionWalk::is_logged(int db, const Entry& entry) const {
 
 // Where the value must be copied to. kNone: nowhere, and all is done for this key.
 CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
-  if (!is_logged(db, entry)) return entry.set_location({}), Area::kNone;
+  if (!is_logged(db, entry)) {
+    entry.set_location({});
+    return Area::kNone;
+  }
   const LogLocation location = entry.location();
   if (is_at_moved_keys_) return location ? Area::kNone : Area::kStream;
   using enum LiveRecords::Fate;
@@ -373,8 +391,10 @@ void CompactionWalk::copy_part() {
   PartialCopy& cut = *partial_copy_;
   const auto& [db, key] = cut.name;
   Found found = home().peek(db, Key(Bytes(key)));
-  if (found && !is_logged(db, *found.entry))
-    return found.entry->set_location({}), partial_copy_.reset();
+  if (found && !is_logged(db, *found.entry)) {
+    found.entry->set_location({});
+    return partial_copy_.reset();
+  }
   const bool is_first = cut.parts.numbers.empty();
   if (!found || !(is_first || found->location().is_of_same_record(cut.location))) {
     if (found && !found->location()) shards_[shard_].moved.insert(cut.name);

@@ -133,7 +133,10 @@ int sync_with(long call, int fd) {
   struct stat file_stat {};
   fstat(fd, &file_stat);
   const int error = S_ISDIR(file_stat.st_mode) ? directory_sync_error : file_sync_error;
-  if (error != 0) return errno = error, -1;
+  if (error != 0) {
+    errno = error;
+    return -1;
+  }
   const auto result = static_cast<int>(syscall(call, fd));
   const MutexLock guard(Watch::mutex);
   if (result == 0 && Watch::current != nullptr) Watch::current->synced(fd);
@@ -159,12 +162,18 @@ extern "C" int unlinkat(int directory, const char* name, int flags) noexcept {
   return static_cast<int>(syscall(SYS_unlinkat, directory, name, flags));
 }
 extern "C" int flock(int fd, int operation) noexcept {
-  if (const int error = cobnut::aof::lock_error; error != 0) return errno = error, -1;
+  if (const int error = cobnut::aof::lock_error; error != 0) {
+    errno = error;
+    return -1;
+  }
   return static_cast<int>(syscall(SYS_flock, fd, operation));
 }
 extern "C" dirent* readdir(DIR* directory) {
   static const auto next = reinterpret_cast<dirent* (*)(DIR*)>(dlsym(RTLD_NEXT, "readdir"));
-  if (const int error = cobnut::aof::listing_error; error != 0) return errno = error, nullptr;
+  if (const int error = cobnut::aof::listing_error; error != 0) {
+    errno = error;
+    return nullptr;
+  }
   return next(directory);
 }
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)

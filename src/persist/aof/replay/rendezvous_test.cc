@@ -42,7 +42,13 @@ TEST_CASE("rendezvous: after cancel() no thread waits, and no work runs") {
   Rendezvous rendezvous;
   int runs = 0;
   const auto meet = [&] {
-    return rendezvous.meet(&runs, [&] { return runs++, Status(Ok{}); }).ok();
+    return rendezvous
+        .meet(&runs,
+              [&] {
+                runs++;
+                return Status(Ok{});
+              })
+        .ok();
   };
   std::thread alone(meet);
   rendezvous.cancel();

@@ -303,11 +303,17 @@ bool LogWriter::sync_oldest_file(Turn turn) {
   if (!file.is_synced()) wait_with(turn, sync_file);
   synced_ms_ = monotonic_clock_ms();
   if (synced_ms_ - began_ms >= kSlowSyncMs) server_.aof.slow_syncs.fetch_add(1);
-  if (error != 0) return disk_failed("sync", error), false;
+  if (error != 0) {
+    disk_failed("sync", error);
+    return false;
+  }
   file.note_synced(size);
   if (was_named) return true;
   wait_with(turn, [&] { error = name_file(file); });
-  if (error != 0) return disk_failed("create a file", error), false;
+  if (error != 0) {
+    disk_failed("create a file", error);
+    return false;
+  }
   publish_files();
   return true;
 }

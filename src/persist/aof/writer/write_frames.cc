@@ -152,7 +152,10 @@ bool LogWriter::begin_provisional_file(uint32_t serial) {
   if (closed_.size() == kClosedFilesMax) return false;
   std::unique_ptr<StreamFile> made;
   const int error = StreamFile::create_provisional(directory_->descriptor(), next_header(0), &made);
-  if (error != 0) return write_error_ = {"create a file", error}, false;
+  if (error != 0) {
+    write_error_ = {"create a file", error};
+    return false;
+  }
   newest_serial_ = serial;
   closed_.push_back(std::move(file_));
   use_file(std::move(made));

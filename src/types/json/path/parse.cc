@@ -84,7 +84,9 @@ class PathParser {
   // ---- letters
 
   bool take(Bytes word) {
-    return rest_.starts_with(word) && (rest_.remove_prefix(word.size()), true);
+    if (!rest_.starts_with(word)) return false;
+    rest_.remove_prefix(word.size());
+    return true;
   }
   void skip_blanks() {
     for (; !rest_.empty() && rest_[0] <= ' ' && kBlanks.find(rest_[0]) != Bytes::npos;
@@ -92,7 +94,12 @@ class PathParser {
       is_plain_ = false;
   }
   // With the blanks around it.
-  bool take_sign(Bytes sign) { return skip_blanks(), take(sign) && (skip_blanks(), true); }
+  bool take_sign(Bytes sign) {
+    skip_blanks();
+    if (!take(sign)) return false;
+    skip_blanks();
+    return true;
+  }
   void close(Bytes bracket) {
     skip_blanks();
     if (!take(bracket)) expect_one_of("an operator, ',', '" + std::string(bracket) + "'");
@@ -122,8 +129,10 @@ class PathParser {
       if (take({&quote, 1})) return meant.empty() ? ordinary : work_.keep(meant += ordinary);
       is_plain_ = false;
       meant += ordinary;
-      if (!take("\\") || !take_escape(rest_, quote, meant))
-        return expect_one_of("a valid escape, the closing quote"), ordinary;
+      if (!take("\\") || !take_escape(rest_, quote, meant)) {
+        expect_one_of("a valid escape, the closing quote");
+        return ordinary;
+      }
     }
   }
 
@@ -143,7 +152,10 @@ class PathParser {
     for (const PathSegment** link = &first;;) {
       const Bytes before = rest_;
       skip_blanks();
-      if (!take(".") && !rest_.starts_with('[')) return rest_ = before, first;
+      if (!take(".") && !rest_.starts_with('[')) {
+        rest_ = before;
+        return first;
+      }
       PathSegment* const segment = after_dot(take("."));
       *link = segment;
       link = &segment->next;

@@ -53,7 +53,10 @@ class PatternTranslator {
     is_offset_fixed_ = false;
     if (first == '(') groups_.push_back(mark(true));
     if (first != ')' && first != '|') result_.cost.weight += PatternCost::kChoice;
-    if (first == ')' && !groups_.empty()) last_ = groups_.back(), groups_.pop_back();
+    if (first == ')' && !groups_.empty()) {
+      last_ = groups_.back();
+      groups_.pop_back();
+    }
     copy(1);
   }
 
@@ -121,7 +124,10 @@ class PatternTranslator {
     const size_t more =
         std::min(each * std::min(copies, kPatternProgramBytesMax), kPatternProgramBytesMax);
     cost.weight += more;
-    if (!last_.is_group) cost.repeats++, cost.repeat_weight += more;
+    if (!last_.is_group) {
+      cost.repeats++;
+      cost.repeat_weight += more;
+    }
   }
 
   void repeat(size_t least, size_t most, bool is_endless) {

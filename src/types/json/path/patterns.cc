@@ -23,7 +23,10 @@ Patterns::Compiled Patterns::compile(FilterExpression::Kind how, Bytes pattern,
                                      UnicodeZones zones) {
   const TranslatedPattern source = translate_pattern(how, pattern, zones);
   Compiled compiled{how, pattern, source.depends_on_zones ? zones : 0, source.cost};
-  if (source.is_too_large) return refuse_large_pattern(work_), compiled;
+  if (source.is_too_large) {
+    refuse_large_pattern(work_);
+    return compiled;
+  }
   const size_t steps = kStepsToCompile * pattern.size() + source.text.size() +
                        source.optional_repeats * source.optional_repeats / kSquaredRepeatsPerStep;
   if (!work_.spend(steps) || source.is_invalid) return compiled;

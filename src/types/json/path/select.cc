@@ -115,11 +115,17 @@ class Walk {
     const auto take = [&](const Child& child) {
       if (child.index >= upper || !work_.spend(1)) return false;
       if (child.index < lower || (child.index - origin) % slice.step != 0) return true;
-      if (back) return later.push_back(child), true;
+      if (back) {
+        later.push_back(child);
+        return true;
+      }
       return goes_on = go_on(child);
     };
     const uint32_t first_run = run_with(array, static_cast<uint64_t>(lower));
-    if (!back) return each_child(array, take, first_run), goes_on;
+    if (!back) {
+      each_child(array, take, first_run);
+      return goes_on;
+    }
     for (uint32_t run = run_with(array, static_cast<uint64_t>(upper)) + 1; run-- > first_run;) {
       later.clear();
       each_in_run(array.run(run), false, take, run, array.first_index(run));
@@ -201,7 +207,10 @@ class Walk {
 
   // A result that is computed goes into `number`.
   Node value(const FilterExpression& expression, Node current, char* number) {
-    const auto result = [&](size_t count) { return put_integer(number, count), Node(number); };
+    const auto result = [&](size_t count) {
+      put_integer(number, count);
+      return Node(number);
+    };
     if (expression.kind == Op::kLiteral) return expression.literal;
     if (expression.kind == Op::kQuery) {
       const Goal found = run(expression, current, 2);
