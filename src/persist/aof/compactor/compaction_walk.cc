@@ -254,7 +254,7 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   const LogLocation location = entry.location();
   if (is_at_moved_keys_) return location ? Area::kNone : Area::kStream;
   using enum LiveRecords::Fate;
-  LiveRecords::RecordRef spot;  // of a value in parts: the first one
+  LiveRecords::RecordRef spot;  // A value in parts has that of its first one.
   if (location && trusts_locations_) {
     const uint64_t number = home().locations().number_of(location);
     std::map<uint64_t, Parts>& parted = shards_[shard_].parted;

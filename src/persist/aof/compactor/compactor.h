@@ -30,8 +30,8 @@
 //       they replace. A log that does not count yet begins anew.
 //   G11  If the changed values do not fit at once, a compaction goes in steps. A step moves `from`
 //       only past the files whose changed values it copies, and past each SWAPDB (K2). If it leaves
-//       `from` as it was, the marks of changed keys hold too. Its marks always begin in a later file
-//       than those before, which tells a start which step is the newest.
+//       `from` as it was, the marks of changed keys hold too. Its marks always begin in a later
+//       file than those before, which tells a start which step is the newest.
 #pragma once
 
 #include <atomic>

@@ -67,8 +67,8 @@ uint64_t Compactor::bytes_of_marks(size_t files) const {
   return std::min<uint64_t>(files * server_.shards.size(), keys) * kMarksRecordBytes + keys / 2;
 }
 
-// The same as older_files(), but it asks the disk which ones a backup shares. The files before `from`
-// come first, and then the stream in its order.
+// The same as older_files(), but it asks the disk which ones a backup shares. The files before
+// `from` come first, and then the stream in its order.
 std::vector<OlderFile> Compactor::files_on_disk(const Survey& seen, const Inventory& files) const {
   std::vector<OlderFile> older = older_files(seen, files, seen.serial);
   for (OlderFile& file : older) {
