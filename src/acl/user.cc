@@ -91,7 +91,7 @@ Result<User> User::with_rules(std::span<const Bytes> words, const RuleContext& c
   for (const Bytes word : words) bytes += word.size() + 1;
   if (bytes > kRulesBytesMax + 1) return too_many_rules();
   Result<std::vector<std::string>> rules = join_selectors(words, shows_secrets);
-  if (!rules.ok()) return Error{rules.error()};
+  RETURN_IF_ERROR(rules);
   User changed = *this;
   for (const std::string& rule : *rules) {
     const Bytes wrong = changed.apply(rule, context);

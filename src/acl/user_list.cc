@@ -40,7 +40,7 @@ Status change_user(UserList& users, Bytes name, std::span<const Bytes> rules,
   const User fresh(name, context.all_channels);
   Result<User> changed =
       (old == users.end() ? fresh : *old->second).with_rules(rules, context, shows_secrets);
-  if (!changed.ok()) return Error{changed.error()};
+  RETURN_IF_ERROR(changed);
   users[std::string(name)] = std::make_shared<const User>(std::move(*changed));
   return Ok{};
 }

@@ -171,7 +171,7 @@ void Archiver::run() {
 
 Status Archiver::write_history(Term& term) {
   Pruner pruner(open_bucket(options_), term, health_, schedule_);
-  if (Status started = pruner.start(); !started.ok()) return started;
+  RETURN_IF_ERROR(pruner.start());
   const auto pause = [&](int64_t ms) -> Status {
     if (ms > 0) thread_.wait_for(std::chrono::milliseconds(ms));
     if (thread_.is_stopping()) return Error{"the server stops before all is sent"};

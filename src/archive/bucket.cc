@@ -44,7 +44,7 @@ class ChildBucket final : public Bucket {
   Result<std::optional<std::string>> get(const std::string& name) override {
     BucketMessage reply = call(BucketMessage::kGet, name);
     if (reply.kind == BucketMessage::kMissing) return std::optional<std::string>();
-    if (const Status got = status_of("read", name, reply); !got) return Error{got.error()};
+    RETURN_IF_ERROR(status_of("read", name, reply));
     return std::optional(std::move(reply.content));
   }
   Status list(const std::string& directory, const Visit& visit) override {
@@ -123,7 +123,7 @@ class ChildBucket final : public Bucket {
     Result<pid_t> child = store::spawn_with_arguments({"bucket"}, ends[1], STDERR_FILENO, -1);
     close(ends[1]);
     set_socket(ends[0]);
-    if (!child) return Error{child.error()};
+    RETURN_IF_ERROR(child);
     child_ = *child;
     return Ok{};
   }

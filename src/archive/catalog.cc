@@ -19,7 +19,7 @@ Status read_newest_version(Bucket& bucket, ListedHistory& history) {
   for (auto number = history.versions.rbegin(); number != history.versions.rend(); ++number) {
     const VersionId id{history.name, *number};
     auto object = bucket.get(id.name());
-    if (!object.ok()) return Error{object.error()};
+    RETURN_IF_ERROR(object);
     Result<History> read = *object ? decode_history(id, **object) : missing(id.name());
     history.is_readable = read.ok();
     if (read.ok()) {
@@ -36,7 +36,7 @@ Status list_histories(Bucket& bucket, Catalog& catalog) {
   Status done = bucket.list(kBasesPrefix, [&](Bytes name, uint64_t) {
     if (const auto id = BaseId::parse(name)) catalog.histories[id->history].bases.insert(*id);
   });
-  if (!done.ok()) return done;
+  RETURN_IF_ERROR(done);
   done = bucket.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
     if (const auto id = VersionId::parse(name))
       catalog.histories[id->history].versions.insert(id->number);
@@ -72,7 +72,7 @@ Result<Catalog> Catalog::read(Bucket& bucket) {
   const auto is_sound = [](const auto& entry) { return entry.second.problem.empty(); };
   for (int attempt = 0; attempt < kCatalogAttempts; attempt++) {
     catalog = {};
-    if (Status listed = list_histories(bucket, catalog); !listed.ok()) return Error{listed.error()};
+    RETURN_IF_ERROR(list_histories(bucket, catalog));
     if (std::ranges::all_of(catalog.histories, is_sound)) break;
   }
   // The newest base counts even if the listing lacks it, so that its loss is an error.
@@ -110,12 +110,12 @@ Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket) {
   const Status listed = bucket.list(kShardsPrefix, [&](Bytes name, uint64_t) {
     if (const Bytes id = name.substr(name.find('/') + 1); is_shard_id(id)) shards.emplace(id);
   });
-  if (!listed.ok()) return Error{listed.error()};
+  RETURN_IF_ERROR(listed);
   std::map<std::string, Catalog> catalogs;
   for (const std::string& shard : shards) {
     ShardBucket its_bucket(bucket, shard);
     Result<Catalog> catalog = Catalog::read(its_bucket);
-    if (!catalog.ok()) return Error{catalog.error()};
+    RETURN_IF_ERROR(catalog);
     if (!catalog->histories.empty()) catalogs[shard] = std::move(*catalog);
   }
   return catalogs;
@@ -123,7 +123,7 @@ Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket) {
 
 Result<Base> read_base(Bucket& bucket, const BaseId& id) {
   auto object = bucket.get(id.name());
-  if (!object.ok()) return Error{object.error()};
+  RETURN_IF_ERROR(object);
   return *object ? decode_base(id.name(), **object) : missing(id.name());
 }
 
@@ -135,7 +135,7 @@ Result<ListedPieces> ListedPieces::read(Bucket& bucket) {
     pieces.all.add(PieceRun{*id, 1});
     pieces.bytes[id->series.history] += size;
   });
-  if (!listed.ok()) return Error{listed.error()};
+  RETURN_IF_ERROR(listed);
   return pieces;
 }
 

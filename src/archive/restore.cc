@@ -46,7 +46,7 @@ Status put_in_place(const aof::LogDirectory& built, const RestoreRequest& reques
                     const Restored& restored) {
   Status done = aof::add_snapshot_mark(built.path());
   if (done.ok() && request.prepare) done = request.prepare(restored);
-  if (!done.ok()) return done;
+  RETURN_IF_ERROR(done);
   const std::string log = request.dir + "/log";
   int error = built.sync();
   if (error == 0 && rename(built.path().c_str(), log.c_str()) != 0) error = errno;
@@ -59,14 +59,14 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const Rest
   const ListedHistory& history = *choice.history;
   if (choice.base == nullptr) return explain_lack_of_base(bucket, history);
   Result<Base> base = read_base(bucket, *choice.base);
-  if (!base.ok()) return Error{base.error()};
+  RETURN_IF_ERROR(base);
   if (!history.problem.empty())
     fprintf(progress, "warning: %s; using the version before\n", history.problem.c_str());
 
   std::error_code ignored;  // The next step reports it.
   fs::create_directories(request.dir, ignored);
   auto directory = aof::LogDirectory::open(request.dir + "/" + aof::kRestoringName);
-  if (!directory.ok()) return Error{directory.error()};
+  RETURN_IF_ERROR(directory);
   remove_unfinished(**directory);
   Result<int64_t> time_ms = download(bucket, choice, *base, **directory, progress);
   if (!time_ms.ok()) {
@@ -79,8 +79,7 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const Rest
             choice.time_ms > wall_clock_ms() ? ", which is in the future" : "");
   }
   Restored restored{choice.shard, history.slots_at(choice.time_ms), history.name, *time_ms};
-  if (Status put = put_in_place(**directory, request, restored); !put.ok())
-    return Error{put.error()};
+  RETURN_IF_ERROR(put_in_place(**directory, request, restored));
   return restored;
 }
 
@@ -89,10 +88,10 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const Rest
 Result<Restored> restore(Bucket& bucket, const RestoreRequest& request, FILE* progress) {
   const int64_t now_ms = wall_clock_ms();
   auto catalogs = read_catalogs(bucket);
-  if (!catalogs.ok()) return Error{catalogs.error()};
+  RETURN_IF_ERROR(catalogs);
   Result<Choice> choice =
       choose(*catalogs, {request.until, request.history, request.shard}, now_ms);
-  if (!choice.ok()) return Error{choice.error()};
+  RETURN_IF_ERROR(choice);
   ShardBucket its_bucket(bucket, choice->shard);
   Result<Restored> restored = restore_choice(its_bucket, *choice, request, progress);
   if (restored.ok() || choice->shard.empty()) return restored;

@@ -66,3 +66,11 @@ struct Ok {};
 using Status = Result<Ok>;
 
 }  // namespace cobnut
+
+// Passes an error on to the caller, whose function returns a Result of any type. It evaluates its
+// argument once, and leaves a value where it is: `auto file = open(); RETURN_IF_ERROR(file);`.
+#define RETURN_IF_ERROR(...)                                                \
+  do {                                                                      \
+    const auto& passed_result = (__VA_ARGS__);                              \
+    if (!passed_result.ok()) return ::cobnut::Error{passed_result.error()}; \
+  } while (0)

@@ -107,7 +107,7 @@ class Twin {
   Status run_ignoring_expiry(const Strings& argv, int db) {
     Result<std::string> error =
         replay_.run_request(std::vector<Bytes>(argv.begin(), argv.end()), db);
-    if (!error.ok()) return Error{error.error()};
+    RETURN_IF_ERROR(error);
     return error->empty() ? Status(Ok{}) : Error{*error};
   }
   static bool removes_members(const std::string& command) {

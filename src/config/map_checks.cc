@@ -160,7 +160,7 @@ Status check_maps(const Options& options) {
   if (options.maps.size() > kMapsMax)
     return Error{"a server has at most " + std::to_string(kMapsMax) + " maps"};
   for (const MapDefinition& map : options.maps) {
-    if (Status fits = check_map(map, options); !fits.ok()) return fits;
+    RETURN_IF_ERROR(check_map(map, options));
   }
   return Ok{};
 }

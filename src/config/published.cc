@@ -12,8 +12,7 @@ PublishedOptions::PublishedOptions(Options initial, size_t loops) : seen_(loops 
 Status PublishedOptions::update(const std::function<Status(Options&)>& change) {
   MutexLock guard(mutex_);
   auto copy = std::make_unique<Options>(*versions_.back().options);
-  Status status = change(*copy);
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(change(*copy));
   const uint64_t version = versions_.back().version + 1;
   current_.store(copy.get(), std::memory_order_release);
   version_.store(version, std::memory_order_seq_cst);

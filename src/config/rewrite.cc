@@ -219,13 +219,13 @@ Status rewrite_config_file(const ConfigSource& source, const Options& options,
   std::string text;
   if (access(path.c_str(), F_OK) == 0) {
     Result<std::string> old = read_small_file(path);
-    if (!old.ok()) return Error{old.error()};
+    RETURN_IF_ERROR(old);
     text = std::move(*old);
   }
   Options kept = options;
   if (kept.cluster_enabled) kept.replicaof.clear();  // nodes.conf has the master
   Result<std::string> changed = rewritten_config(text, source, kept, users);
-  if (!changed.ok()) return Error{changed.error()};
+  RETURN_IF_ERROR(changed);
   return replace_file(path, *changed);
 }
 

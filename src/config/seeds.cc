@@ -52,7 +52,7 @@ Result<std::vector<Seed>> read_seeds(Bytes text) {
     if (seeds.size() == kSeedsMax)
       return Error{"there may be at most " + std::to_string(kSeedsMax) + " seeds"};
     Result<Seed> seed = read_seed(word);
-    if (!seed.ok()) return Error{seed.error()};
+    RETURN_IF_ERROR(seed);
     seeds.push_back(std::move(*seed));
   }
   return seeds;

@@ -162,7 +162,7 @@ Status Replay::apply(const Record& record, int64_t now_ms) {
 
 Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64_t now_ms) {
   delay_load(server_);
-  if (Status known = check_database(record.db, home.databases()); !known.ok()) return known;
+  RETURN_IF_ERROR(check_database(record.db, home.databases()));
   Status applied = record.kind == Record::Kind::kCommand ? apply_command(record, key, home, now_ms)
                                                          : store(record, key, home);
   if (record.has_map_ttl && applied.ok()) home.set_map_ttl(record.db, key, true);
@@ -195,14 +195,14 @@ Status Replay::rename(const Record& record) {
   Keyspace& source = server_.shards.of(from.position).keyspace;
   Keyspace& target = server_.shards.of(to.position).keyspace;
   const int highest_db = std::max(record.db, rename.to_db);
-  if (Status known = check_database(highest_db, source.databases()); !known.ok()) return known;
+  RETURN_IF_ERROR(check_database(highest_db, source.databases()));
   const IgnoreExpiry still_in_source(source), still_in_target(target);
   if (!source.peek(record.db, from)) {
     if (const Found old = target.peek(rename.to_db, to))
       target.remove(rename.to_db, to, old, Event::kNone);
     return Ok{};
   }
-  if (Status promoted = promote(source, record.db, from); !promoted.ok()) return promoted;
+  RETURN_IF_ERROR(promote(source, record.db, from));
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, target);
   if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
       WriteResult::kOk)
@@ -256,7 +256,7 @@ Status Replay::apply_to_databases(const Record& record, int64_t now_ms) {
   if (kind != nullptr && !kind->traits.has_keys)
     return first_ > 0 ? Ok{} : kind->apply(record.argv, nullptr);
   const int databases = shards_[0]->keyspace.databases();
-  if (Status known = check_database(record.db, databases); !known.ok()) return known;
+  RETURN_IF_ERROR(check_database(record.db, databases));
   const CommandSpec* const spec = replayed_row(record.argv);
   if (spec == nullptr || !may_be_written(*spec) || spec->route == Route::kKeys ||
       !routable(spec, record.argv))
@@ -275,7 +275,7 @@ Status Replay::run(const CommandSpec& spec, Args args, const Record& record,
 Result<std::string> Replay::run_request(std::span<const Bytes> argv, int db, Effects* effects) {
   ASSERT_EQ(shards_.size(), server_.shards.size());
   if (SideData* const kind = server_.side_data.of_command(argv[0])) {
-    if (Status applied = kind->apply(argv, effects); !applied.ok()) return Error{applied.error()};
+    RETURN_IF_ERROR(kind->apply(argv, effects));
     if (kind == &server_.group_records) server_.search->follow();
     return std::string();
   }

@@ -131,7 +131,7 @@ HttpPort::Daemon::~Daemon() {
 Status HttpPort::Daemon::open(const Options& options) {
   for (const std::string& address : options.http_bind) {
     Result<std::optional<int>> listener = listen_tcp(address, options.http_port, kBacklog);
-    if (!listener.ok()) return Error{listener.error()};
+    RETURN_IF_ERROR(listener);
     if (listener->has_value()) listeners_.push_back(**listener);
   }
   if (listeners_.empty()) return Error{"http-bind names no address of this machine"};
@@ -249,7 +249,7 @@ void HttpPort::start(const Options& options) {
 
 Status HttpPort::open(const Options& options) {
   daemon_ = std::make_unique<Daemon>(server_);
-  if (Status opened = daemon_->open(options); !opened.ok()) return opened;
+  RETURN_IF_ERROR(daemon_->open(options));
   Result<Thread> started = start_thread("http", [this] { daemon_->run(); });
   if (!started.ok()) return Error{"cannot start a thread: " + started.error()};
   thread_ = std::move(*started);

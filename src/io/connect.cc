@@ -138,7 +138,7 @@ Result<int> connect_to_any(std::span<const std::string> addresses, const Connect
 
 Result<int> begin_connecting(const ConnectOptions& to) {
   auto addresses = look_up(to.host, std::to_string(to.port), AI_NUMERICHOST);
-  if (!addresses.ok()) return Error{addresses.error()};
+  RETURN_IF_ERROR(addresses);
   const int connecting = connecting_socket(**addresses, to.from);
   if (connecting < 0) return Error{cannot_connect(errno)};
   return connecting;
@@ -148,7 +148,7 @@ bool is_address(const std::string& host) { return look_up(host, "0", AI_NUMERICH
 
 Result<std::vector<std::string>> addresses_of(const std::string& host) {
   auto addresses = look_up(host, "0", 0);
-  if (!addresses.ok()) return Error{addresses.error()};
+  RETURN_IF_ERROR(addresses);
   std::vector<std::string> texts;
   for (const addrinfo* at = addresses->get(); at != nullptr; at = at->ai_next) {
     char text[NI_MAXHOST];

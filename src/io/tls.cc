@@ -55,8 +55,8 @@ int give_key_password(char* room, int size, int, void* password) {
 Status use_identity(SSL_CTX* context, const TlsIdentity& identity) {
   const std::string cert = identity.option_prefix + "cert-file";
   const std::string key = identity.option_prefix + "key-file";
-  if (Status found = check_tls_path(cert, identity.cert_file, S_IFREG); !found) return found;
-  if (Status found = check_tls_path(key, identity.key_file, S_IFREG); !found) return found;
+  RETURN_IF_ERROR(check_tls_path(cert, identity.cert_file, S_IFREG));
+  RETURN_IF_ERROR(check_tls_path(key, identity.key_file, S_IFREG));
   SSL_CTX_set_default_passwd_cb(context, give_key_password);
   SSL_CTX_set_default_passwd_cb_userdata(context, const_cast<std::string*>(&identity.key_password));
   const int has_key =
@@ -77,12 +77,12 @@ Status use_identity(SSL_CTX* context, const TlsIdentity& identity) {
 
 Status use_authorities(SSL_CTX* context, const TlsSettings& settings) {
   if (const std::string& file = settings.ca_file; !file.empty()) {
-    if (Status found = check_tls_path("tls-ca-cert-file", file, S_IFREG); !found) return found;
+    RETURN_IF_ERROR(check_tls_path("tls-ca-cert-file", file, S_IFREG));
     if (SSL_CTX_load_verify_file(context, file.c_str()) != 1)
       return wrong_tls_option("tls-ca-cert-file", file, take_tls_reason());
   }
   if (const std::string& directory = settings.ca_directory; !directory.empty()) {
-    if (Status found = check_tls_path("tls-ca-cert-dir", directory, S_IFDIR); !found) return found;
+    RETURN_IF_ERROR(check_tls_path("tls-ca-cert-dir", directory, S_IFDIR));
     if (SSL_CTX_load_verify_dir(context, directory.c_str()) != 1)
       return wrong_tls_option("tls-ca-cert-dir", directory, take_tls_reason());
   }
@@ -106,7 +106,7 @@ Status configure_context(SSL_CTX* context, const TlsSettings& settings,
   if (!settings.ciphersuites.empty() &&
       SSL_CTX_set_ciphersuites(context, settings.ciphersuites.c_str()) != 1)
     return wrong_tls_option("tls-ciphersuites", settings.ciphersuites, take_tls_reason());
-  if (Status used = use_identity(context, identity); !used) return used;
+  RETURN_IF_ERROR(use_identity(context, identity));
   return use_authorities(context, settings);
 }
 
@@ -267,7 +267,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& se
     SSL_CTX_set_verify(client.get(), SSL_VERIFY_PEER, nullptr);
   }
   ERR_clear_error();
-  if (!made) return Error{made.error()};
+  RETURN_IF_ERROR(made);
   return std::shared_ptr<const TlsContext>(
       new TlsContext(std::move(server), std::move(client), settings));
 }

@@ -56,7 +56,7 @@ Status give_to_owner_of(const std::filesystem::path& dir, const Options& options
 Status read_and_list(archive::Bucket& bucket, const std::string& directory,
                      const std::string& name) {
   auto read = bucket.get(name);
-  if (!read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read);
   if (*read != name) return Error{"the object " + name + " does not come back as it was written"};
   bool is_listed = false;
   Status listed = bucket.list(directory, [&](Bytes each, uint64_t) { is_listed |= each == name; });

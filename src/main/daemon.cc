@@ -95,7 +95,7 @@ Daemon::Daemon(const Options& options)
 }
 
 Status Daemon::start() {
-  if (Status checked = check_pidfile_is_free(pidfile_); !checked.ok()) return checked;
+  RETURN_IF_ERROR(check_pidfile_is_free(pidfile_));
   if (!fork_) return Ok{};
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return Error{std::string("pipe: ") + strerror(errno)};

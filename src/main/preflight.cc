@@ -127,7 +127,7 @@ Status try_nodes_file(const Options& options) {
     return Error{"cluster-config-file: cannot write " + path + ": " + strerror(error)};
   if (access(path.c_str(), F_OK) != 0) return Ok{};
   Result<std::string> text = read_small_file(path);
-  if (!text.ok()) return Error{text.error()};
+  RETURN_IF_ERROR(text);
   if (text->empty()) return Ok{};
   const auto view = cluster::read_nodes_conf(*text);
   if (view.ok()) return Ok{};

@@ -72,12 +72,12 @@ Status prepare_shards(Server& server, const Options& options, size_t threads) {
   server.shards.build(count, setup);
   for (Shard* shard : server.shards)
     shard->keyspace.require_permit_while([&server] { return server.lifecycle.has_data(); });
-  if (Status opened = open_tier(server, options); !opened.ok()) return opened;
+  RETURN_IF_ERROR(open_tier(server, options));
   for (const Shard* shard : server.shards) server.memory_at_start += shard->keyspace.used_bytes();
   add_side_data(server);
   search_service::install(server);
   store::install_stores(server, options);
-  if (Status prepared = server.maps.prepare(options); !prepared.ok()) return prepared;
+  RETURN_IF_ERROR(server.maps.prepare(options));
   server.maps.follow(options);
   server.follow_maxmemory();
   server.follow_import_mode();

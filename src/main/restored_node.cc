@@ -29,7 +29,7 @@ Status prepare_restored_node(const Options& options, const std::string& dir,
   if (restored.shard.empty()) return Ok{};
   cluster::NodesFile file(std::filesystem::path(dir) / options.cluster_config_file);
   Result<std::optional<ClusterView>> read = file.open();
-  if (!read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read);
   // The file of a lone node is replaced, since it may be from a restore of another shard or time.
   const std::optional<ClusterView>& saved = *read;
   Result<ClusterView> view = view_of_restored_master(restored);

@@ -418,20 +418,20 @@ Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& serv
                               const Options& options) {
   dismiss_clients_by_views(server);
   auto opened = master_port::MasterPort::open(server, acceptor, options);
-  if (!opened.ok()) return Error{opened.error()};
+  RETURN_IF_ERROR(opened);
   services.master_port = std::move(*opened);
   return Ok{};
 }
 
 // Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
 Status take_role(Server& server, Acceptor& acceptor, Services& services, const Options& options) {
-  if (Status loaded = services.tls.follow(options); !loaded.ok()) return loaded;
+  RETURN_IF_ERROR(services.tls.follow(options));
   services.replicator.take_role();
   if (!options.has_bus()) return cluster::check_start_outside_cluster(options.cluster_config_file);
   auto opened = cluster::BusThread::open(server, services.replicator, options);
-  if (!opened.ok()) return Error{opened.error()};
+  RETURN_IF_ERROR(opened);
   services.bus = std::move(*opened);
-  if (Status listens = services.sentinel.open(options); !listens.ok()) return listens;
+  RETURN_IF_ERROR(services.sentinel.open(options));
   return lead_clients_to_master(server, acceptor, services, options);
 }
 

@@ -68,10 +68,10 @@ int Trial::run() {
 // ---- the start
 
 Status Trial::start() {
-  if (Status checked = check_all_ports(); !checked) return checked;
-  if (Status opened = open_directory(); !opened) return opened;
-  if (Status started = start_nodes(); !started) return started;
-  if (Status completed = complete(is_new_); !completed) return completed;
+  RETURN_IF_ERROR(check_all_ports());
+  RETURN_IF_ERROR(open_directory());
+  RETURN_IF_ERROR(start_nodes());
+  RETURN_IF_ERROR(complete(is_new_));
   return is_new_ ? write_shape() : Ok{};
 }
 
@@ -90,8 +90,7 @@ Status Trial::check_all_ports() const {
   const int64_t first_bus_port = asked_.first_port + ClusterTrial::kBusPortAbove;
   for (const auto& [first, count] :
        {std::pair(asked_.first_port, asked_.client_ports()), {first_bus_port, asked_.nodes()}}) {
-    if (Status checked = check_ports(TrialNode::kHost, first, count, "--port"); !checked)
-      return checked;
+    RETURN_IF_ERROR(check_ports(TrialNode::kHost, first, count, "--port"));
   }
   for (const std::string& address : asked_.http_bind) {
     Status checked = check_ports(address, asked_.first_http_port, asked_.nodes(), "--http-port");
@@ -102,7 +101,7 @@ Status Trial::check_all_ports() const {
 
 Status Trial::open_directory() {
   Result<fs::path> directory = asked_.dir.empty() ? temporary_directory() : fs::path(asked_.dir);
-  if (!directory) return Error{directory.error()};
+  RETURN_IF_ERROR(directory);
   directory_ = *directory;
   for (int64_t i = 0; i < asked_.nodes(); i++)
     nodes_.emplace_back(asked_.first_port + i, directory_, asked_.password);
@@ -136,13 +135,13 @@ Status Trial::start_nodes() {
     // The user's flags come later, so they count.
     flags.insert(flags.end(), asked_.node_args.begin(), asked_.node_args.end());
     flags.insert(flags.end(), {"--http-port", to_text(http_port_of(node))});
-    if (Status started = node.start(flags); !started) return started;
+    RETURN_IF_ERROR(node.start(flags));
   }
   for (const TrialNode& node : nodes_) {
     // Another server may have taken the port meanwhile. It must not get our orders.
     const std::string process = "process_id:" + to_text(node.pid()) + "\r";
-    if (Status ours = await(node, "INFO server", process); !ours) return ours;
-    if (Status loaded = await(node, "PING", "+PONG"); !loaded) return loaded;
+    RETURN_IF_ERROR(await(node, "INFO server", process));
+    RETURN_IF_ERROR(await(node, "PING", "+PONG"));
   }
   return Ok{};
 }

@@ -62,7 +62,7 @@ TrialNode::TrialNode(int64_t port, const std::filesystem::path& parent_directory
 
 Status TrialNode::start(const std::vector<std::string>& flags) {
   Result<std::string> program = own_program_path();
-  if (!program) return Error{program.error()};
+  RETURN_IF_ERROR(program);
   std::error_code error;
   std::filesystem::create_directories(directory_, error);
   if (error)

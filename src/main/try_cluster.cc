@@ -45,9 +45,9 @@ class TrialOfCluster final : public Trial {
   }
 
   Status complete(bool is_new) override {
-    if (Status formed = is_new ? form() : Ok{}; !formed) return formed;
+    RETURN_IF_ERROR(is_new ? form() : Ok{});
     for (const TrialNode& node : nodes()) {
-      if (Status up = await(node, "CLUSTER INFO", "cluster_state:ok"); !up) return up;
+      RETURN_IF_ERROR(await(node, "CLUSTER INFO", "cluster_state:ok"));
     }
     return Ok{};
   }
@@ -70,11 +70,11 @@ class TrialOfCluster final : public Trial {
         commands.push_back(std::string("MEET ") + TrialNode::kHost + " " +
                            to_text(nodes()[other].port()));
       for (const std::string& command : commands) {
-        if (Status done = order(nodes()[i], "CLUSTER " + command); !done) return done;
+        RETURN_IF_ERROR(order(nodes()[i], "CLUSTER " + command));
       }
     }
     for (size_t i = masters; i < nodes().size(); i++) {
-      if (Status attached = attach(nodes()[i], nodes()[i % masters]); !attached) return attached;
+      RETURN_IF_ERROR(attach(nodes()[i], nodes()[i % masters]));
     }
     return Ok{};
   }
@@ -82,11 +82,11 @@ class TrialOfCluster final : public Trial {
   // ENSURES: the replica has synced, and all nodes know its role. So it can take over at once.
   Status attach(const TrialNode& replica, const TrialNode& master) {
     const std::string id = trial_node_id(master);
-    if (Status known = await(replica, "CLUSTER NODES", id); !known) return known;
-    if (Status done = order(replica, "CLUSTER REPLICATE " + id); !done) return done;
+    RETURN_IF_ERROR(await(replica, "CLUSTER NODES", id));
+    RETURN_IF_ERROR(order(replica, "CLUSTER REPLICATE " + id));
     const std::string address = ":" + to_text(replica.port()) + "@";
     for (const TrialNode& node : nodes()) {
-      if (Status known = await(node, "CLUSTER REPLICAS " + id, address); !known) return known;
+      RETURN_IF_ERROR(await(node, "CLUSTER REPLICAS " + id, address));
     }
     return await(replica, "INFO replication", "master_link_status:up");
   }

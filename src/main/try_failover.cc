@@ -37,7 +37,7 @@ class TrialOfGroup final : public Trial {
   Status complete(bool) override {
     for (const char* field : {"failover_ready:1", "failover_can_lose_one:1"}) {
       for (const TrialNode& node : nodes()) {
-        if (Status ready = await(node, "INFO failover", field); !ready) return ready;
+        RETURN_IF_ERROR(await(node, "INFO failover", field));
       }
     }
     return Ok{};

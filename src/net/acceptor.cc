@@ -97,12 +97,12 @@ void Acceptor::add_listener(const Bound& bound) {
 }
 
 Status Acceptor::listen(const Options& options) {
-  if (Status opened = open(options, {}, bound_); !opened.ok()) return opened;
+  RETURN_IF_ERROR(open(options, {}, bound_));
   for (const Bound& bound : bound_) add_listener(bound);
   if (!options.unixsocket.empty()) {
     Result<int> fd = listen_unix(options.unixsocket, options.unixsocketperm,
                                  options.unixsocketgroup, options.tcp_backlog);
-    if (!fd.ok()) return Error{fd.error()};
+    RETURN_IF_ERROR(fd);
     listeners_.push_back(std::make_unique<Listener>(*this, *fd, true));
   }
   if (listeners_.empty())

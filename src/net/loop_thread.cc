@@ -38,14 +38,14 @@ LoopThread::~LoopThread() {
 Status LoopThread::start() {
   if (server_.tier != nullptr) {
     auto reader = server_.tier->open_reader(true);
-    if (!reader.ok()) return Error{reader.error()};
+    RETURN_IF_ERROR(reader);
     if (!cold_answers_.open(loop_, (*reader)->descriptor())) return Error{"cannot poll the tier"};
     home().cold = &cold_.emplace(server_, std::move(*reader));
   }
   char name[16];
   snprintf(name, sizeof name, "loop-%zu", index_);
   Result<Thread> started = start_thread(name, [this] { run(); });
-  if (!started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(started);
   thread_ = std::move(*started);
   return Ok{};
 }

@@ -88,7 +88,7 @@ Status TlsReloader::follow(const Options& options) {
     next.for_replication = options.tls_replication;
     next.for_cluster = options.tls_cluster;
     next.reload_ms = options.tls_reload_seconds * 1000;
-    if (Status loaded = load(next); !loaded.ok()) return loaded;
+    RETURN_IF_ERROR(load(next));
     if (next.settings.client_names != TlsNameField::kNone && !next.settings.requests_client_cert) {
       log::warning("tls",
                    "tls-auth-clients-user has no effect, because tls-auth-clients is no: "

@@ -39,14 +39,14 @@ class FileParser {
     if (!readable_version(version_))
       return Error{"it has version " + std::to_string(version_) + ", which is not known here"};
     if (follows_ == Follows::kNothing) {
-      if (Status summed = check_sum(file_.all().size()); !summed.ok()) return Error{summed.error()};
+      RETURN_IF_ERROR(check_sum(file_.all().size()));
     }
     for (;;) {
       const size_t at = offset();
       const uint8_t code = in_.byte();
       if (code == static_cast<uint8_t>(Opcode::kEnd) && !in_.failed()) return end();
       const Status read = code < kTypesEnd ? key(code) : other(code);
-      if (!read.ok()) return Error{read.error()};
+      RETURN_IF_ERROR(read);
       if (in_.failed()) return Error{"it is damaged or truncated at byte " + std::to_string(at)};
     }
   }
@@ -95,7 +95,7 @@ class FileParser {
     if (in_.failed()) return Error{"it is truncated"};
     info_.bytes = offset();
     if (follows_ == Follows::kOtherData) {
-      if (Status summed = check_sum(info_.bytes); !summed.ok()) return Error{summed.error()};
+      RETURN_IF_ERROR(check_sum(info_.bytes));
     }
     return info_;
   }

@@ -97,7 +97,7 @@ void FileWriter::add_library(Bytes code) {
 Status FileWriter::write_out(Bytes bytes) {
   constexpr size_t kPieceBytes = 64 << 10;
   for (size_t at = 0; at < bytes.size(); at += kPieceBytes) {
-    if (Status written = write_piece(bytes.substr(at, kPieceBytes)); !written.ok()) return written;
+    RETURN_IF_ERROR(write_piece(bytes.substr(at, kPieceBytes)));
   }
   return Ok{};
 }
@@ -169,7 +169,7 @@ Status FileWriter::finish() {
   Status done = write_out(out_.written());
   out_.clear();
   if (done.ok() && form_.header.empty() && version_ != kVersionWritten) done = raise_version();
-  if (!done.ok()) return done;
+  RETURN_IF_ERROR(done);
   out_.fixed(form_.summed ? sum_ : uint64_t{0});
   done = write_out(out_.written());
   if (!done.ok() || temporary_.empty()) return done;

@@ -70,9 +70,9 @@ Status Replicator::start(const std::optional<ReplicationCheckpoint>& checkpoint)
   sender_.set_limits(options());  // a replica may attach before the first tick
   if (checkpoint && checkpoint->db < server_.shards[0]->keyspace.databases())
     go_on_from(*checkpoint);
-  if (Status ready = applier_.start(); !ready.ok()) return ready;
+  RETURN_IF_ERROR(applier_.start());
   Result<Thread> started = start_thread("replication", [this] { loop_.run(); });
-  if (!started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(started);
   thread_ = std::move(*started);
   std::optional<MasterLink::Master> master;
   {

@@ -70,7 +70,7 @@ Status FunctionStore::add_all(std::vector<Library> libraries, bool replaces, boo
   const MutexLock guard(mutex_);
   Libraries changed = flushes ? Libraries() : libraries_;
   for (Library& library : libraries) {
-    if (Status fits = check(changed, library, replaces); !fits.ok()) return fits;
+    RETURN_IF_ERROR(check(changed, library, replaces));
     const std::string name = library.name;
     changed[name] = std::make_shared<const Library>(std::move(library));
   }

@@ -324,7 +324,7 @@ Result<KeyProof> Interpreter::compile(const Script& script, const CommandTable& 
   });
   memory_max_ = SIZE_MAX;
   collect_garbage();
-  if (!compiled.ok()) return Error{compiled.error()};
+  RETURN_IF_ERROR(compiled);
   return proof;
 }
 

@@ -26,7 +26,7 @@ Status LibraryData::apply(std::span<const Bytes> argv, Effects* effects) {
   if ((argv.size() != 3 && !replaces) || argv[1] != "LOAD")
     return Error{"a record of a library is malformed"};
   Result<Library> library = open_library(argv.back(), true);
-  if (!library.ok()) return Error{library.error()};
+  RETURN_IF_ERROR(library);
   Status added = function_store().add(std::move(*library), replaces);
   if (added.ok()) write(effects, argv);
   return added;
@@ -52,7 +52,7 @@ Status LibraryData::load(const rdb::FileInfo& file, bool replaces) {
   for (const std::string& code : file.libraries) {
     std::vector<Bytes> argv = {"FUNCTION", "LOAD", code};
     if (replaces) argv.insert(argv.end() - 1, "REPLACE");
-    if (Status loaded = apply(argv, nullptr); !loaded.ok()) return loaded;
+    RETURN_IF_ERROR(apply(argv, nullptr));
   }
   return Ok{};
 }

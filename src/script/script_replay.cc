@@ -62,7 +62,7 @@ class ReplayHost final : public ScriptHost {
     if (equal_ignore_case(argv[0], "select") && argv.size() == 2) {
       const std::optional<int64_t> db = parse_int(argv[1]);
       if (!db || *db < 0) return Error{"a script selects a database without a number"};
-      if (Status known = check_database(*db, databases_); !known.ok()) return Error{known.error()};
+      RETURN_IF_ERROR(check_database(*db, databases_));
       db_ = static_cast<int>(*db);
       return std::string("+OK\r\n");
     }

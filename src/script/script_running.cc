@@ -231,7 +231,7 @@ InterpreterLease::~InterpreterLease() {
 
 Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
   Result<Script> script = make_script(text);
-  if (!script.ok()) return Error{script.error()};
+  RETURN_IF_ERROR(script);
   const uint64_t id = script->id;
   InterpreterLease interpreter;
   Result<KeyProof> proof = interpreter->compile(*script, command_table());

@@ -68,7 +68,7 @@ Result<ScriptFlags> script_flags(Bytes text) {
 Result<Script> make_script(Bytes text) {
   static std::atomic<uint64_t> last_id{0};
   Result<ScriptFlags> flags = script_flags(text);
-  if (!flags.ok()) return Error{flags.error()};
+  RETURN_IF_ERROR(flags);
   // The line break after the flags stays in the body, so that lines keep their numbers.
   return Script{.id = last_id.fetch_add(1, std::memory_order_relaxed) + 1,
                 .sha = script_sha(text),

@@ -12,7 +12,7 @@ Result<int64_t> Cursors::open(Owner owner, const Contents& contents,
   if (count_locked(owner.index) >= kPerIndexMax)
     return Error{"ERR an index can have at most 128 open cursors"};
   Result<Contents> kept = what_fits(contents);
-  if (!kept) return Error{kept.error()};
+  RETURN_IF_ERROR(kept);
   int64_t id = 0;  // below 2^53, for JavaScript and Lua
   while (id == 0 || cursors_.contains(id)) id = static_cast<int64_t>(fast_random() >> 20);
   const int64_t idle_ms_max = std::min(options.idle_ms_max.value_or(kIdleMsMax), kIdleMsMax);

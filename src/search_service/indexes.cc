@@ -174,9 +174,9 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
 Result<IndexSet::Named> Indexes::begin(const CatalogEntry& entry, const IndexSet::Named& before,
                                        Cause cause) {
   Result<search::Definition> definition = entry.definition();
-  if (!definition.ok()) return Error{definition.error()};
+  RETURN_IF_ERROR(definition);
   Result<search::Extractor> extractor = search::Extractor::make(*definition);
-  if (!extractor.ok()) return Error{extractor.error()};
+  RETURN_IF_ERROR(extractor);
   warn_of_missing_stemmer(*definition);
 
   IndexSet::Named named;

@@ -93,7 +93,7 @@ Status LiveIndex::add_documents(std::span<const Effects::Change> changes,
   keep_last_changes(covered);
   for (const ChangedKey& changed : covered) {
     Result<Document> document = document_of(changed);
-    if (!document.ok()) return Error{document.error()};
+    RETURN_IF_ERROR(document);
     to.push_back(std::move(*document));
   }
   return Ok{};

@@ -319,7 +319,7 @@ Status SentinelPort::open(const Options& options) {
   if (server_.cluster.group == nullptr) return Error{"sentinel-port needs failover-peers"};
   inbox_ = std::make_shared<Inbox>();
   service_ = std::make_unique<Service>(server_, inbox_, Settings::of(options));
-  if (Status listening = service_->listen(); !listening.ok()) return listening;
+  RETURN_IF_ERROR(service_->listen());
   server_.cluster.group->watch(
       [inbox = inbox_](const auto&, const auto&) { inbox->post([](Inbox::Mail&) {}); });
   Result<Thread> started = start_thread("sentinel", [this] { service_->run(); });

@@ -78,7 +78,7 @@ Status GroupRecords::load(const rdb::FileInfo& file, bool) {
   for (const auto& [aux_field, value] : file.side_fields) {
     if (!aux_field.starts_with(traits.name)) continue;
     const Bytes argv[] = {kCommand, Bytes(aux_field).substr(traits.name.size()), value};
-    if (Status applied = apply(argv, nullptr); !applied.ok()) return applied;
+    RETURN_IF_ERROR(apply(argv, nullptr));
   }
   return Ok{};
 }

@@ -37,7 +37,7 @@ Status SideData::for_each_record(Bytes records,
   for (Record record; !records.empty();) {
     if (!read_record(&records, &argv, &record) || record.kind != Record::Kind::kCommand)
       return Error{"a record beside the keys is malformed"};
-    if (Status taken = take(record.argv); !taken.ok()) return taken;
+    RETURN_IF_ERROR(take(record.argv));
   }
   return Ok{};
 }

@@ -102,7 +102,7 @@ Status Stores::open(const MapDefinition& map) {
   }
   if (!store->writes() || !make_writer) return store->start(nullptr);
   Result<OutboxWriter*> writer = assign_writer(*store);
-  if (!writer.ok()) return Error{writer.error()};
+  RETURN_IF_ERROR(writer);
   return store->start(*writer);
 }
 
@@ -115,7 +115,7 @@ Result<OutboxWriter*> Stores::assign_writer(const Store& store) {
     return owned.writer.get();
   }
   std::unique_ptr<OutboxWriter> writer = make_writer();
-  if (Status started = writer->start(); !started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(writer->start());
   writers_.push_back({std::move(writer), {&store}});
   return writers_.back().writer.get();
 }

@@ -124,7 +124,7 @@ std::vector<std::string> warnings_about_rules(const acl::UserList& users,
 Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleContext& context,
                                    Bytes requirepass) {
   Result<std::string> text = text_of_aclfile(path);
-  if (!text.ok()) return Error{text.error()};
+  RETURN_IF_ERROR(text);
   acl::UserReader reader(context, requirepass);
   reader.add_file(*text, path);
   return reader.finish();

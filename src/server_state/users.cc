@@ -197,8 +197,7 @@ void Users::tell_clients(const Session* asking, Predicate is_changed) {
 Status Users::change(Session& asking, Bytes name, std::span<const Bytes> rules) {
   const acl::RuleContext context = rule_context(server_.options.current());
   MutexLock guard(mutex_);
-  if (Status changed = acl::change_user(users_, name, rules, context); !changed.ok())
-    return changed;
+  RETURN_IF_ERROR(acl::change_user(users_, name, rules, context));
   tell_clients(&asking, [&](Bytes other) { return other == name; });
   guard.unlock();
   if (asking.info().has_new_rights()) review(asking);

@@ -175,7 +175,7 @@ Status StoreProgram::Process::start() {
       told.ok() ? spawn_program(kind_, "", *told, listener) : Error{told.error()};
   if (told.ok()) close(*told);
   close(listener);
-  if (!child.ok()) return Error{child.error()};
+  RETURN_IF_ERROR(child);
   child_ = child->pid;
   input_ = child->settings;
   return Ok{};
@@ -201,7 +201,7 @@ Status StoreProgram::Process::keep_running(const std::string& shown_name) {
 
 Result<int> StoreProgram::Process::connect(const std::string& shown_name) {
   const MutexLock lock(mutex_);
-  if (Status runs = keep_running(shown_name); !runs.ok()) return Error{runs.error()};
+  RETURN_IF_ERROR(keep_running(shown_name));
   return connect_to_store(path_of_descriptor(socket_file_), "cobnut-store");
 }
 

@@ -34,7 +34,7 @@ Status read_columns(Settings& settings) {
   if (text.empty()) return Ok{};
   Result<ColumnNames> names =
       settings.loads ? parse_loaded_columns(text) : parse_column_names(text);
-  if (!names) return Error{names.error()};
+  RETURN_IF_ERROR(names);
   settings.columns = std::move(*names);
   return Ok{};
 }
@@ -160,9 +160,9 @@ Result<Settings> parse_settings(Bytes kind, std::span<const std::string> argv) {
       return Error{std::string(kind) + " has no setting " + name};
     }
     if (value.find('\0') != Bytes::npos) return Error{name + " contains a zero byte"};
-    if (const Status set = setting->set(settings, value); !set) return Error{set.error()};
+    RETURN_IF_ERROR(setting->set(settings, value));
   }
-  if (const Status read = read_columns(settings); !read) return Error{read.error()};
+  RETURN_IF_ERROR(read_columns(settings));
   return if_complete(settings);
 }
 

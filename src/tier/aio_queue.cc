@@ -42,7 +42,7 @@ class AioQueue final : public ReadQueue {
     if (with_descriptor) event_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (with_descriptor && event_ < 0) return failed("cannot open an eventfd: ");
     Result<Thread> started = start_thread("tier-reader", [this] { run(); });
-    if (!started.ok()) return Error{started.error()};
+    RETURN_IF_ERROR(started);
     thread_ = std::move(*started);
     return Ok{};
   }
@@ -142,7 +142,7 @@ class AioQueue final : public ReadQueue {
 
 Result<std::unique_ptr<ReadQueue>> open_aio_queue(int file, bool with_descriptor) {
   auto queue = std::make_unique<AioQueue>(file);
-  if (Status opened = queue->open(with_descriptor); !opened.ok()) return Error{opened.error()};
+  RETURN_IF_ERROR(queue->open(with_descriptor));
   return std::unique_ptr<ReadQueue>(std::move(queue));
 }
 

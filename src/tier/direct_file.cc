@@ -63,7 +63,7 @@ Result<std::unique_ptr<Disk>> open_direct_file(const std::string& directory, uin
   auto file = std::make_unique<DirectFile>(descriptor);
   if (fallocate(descriptor, 0, 0, static_cast<off_t>(bytes)) != 0)
     return cannot("preallocate tier-size", errno);
-  if (Status found = file->find_block_size(); !found.ok()) return Error{found.error()};
+  RETURN_IF_ERROR(file->find_block_size());
   return std::unique_ptr<Disk>(std::move(file));
 }
 

@@ -15,15 +15,15 @@ namespace cobnut::tier {
 Result<std::unique_ptr<Tier>> Tier::open(std::unique_ptr<Disk> disk, const Geometry& geometry) {
   std::unique_ptr<Tier> tier(new Tier(std::move(disk), geometry));
   Result<std::unique_ptr<DiskReader>> reader = tier->open_reader(false);
-  if (!reader.ok()) return Error{reader.error()};
+  RETURN_IF_ERROR(reader);
   tier->give_back(std::move(*reader));
-  if (Status started = tier->writer.start(); !started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(tier->writer.start());
   return {std::move(tier)};
 }
 
 Result<std::unique_ptr<DiskReader>> Tier::open_reader(bool with_descriptor) {
   Result<std::unique_ptr<ReadQueue>> queue = disk_->open_queue(with_descriptor);
-  if (!queue.ok()) return Error{queue.error()};
+  RETURN_IF_ERROR(queue);
   return std::make_unique<DiskReader>(*this, std::move(*queue));
 }
 

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Iterator
 
 import files
+import statements
 
 COLUMNS_MAX = 100         # C++, what clang-format is told
 SCRIPT_COLUMNS_MAX = 120  # Python and shell, which nothing wraps
@@ -150,6 +151,8 @@ def check_text(path, text):
                 yield f"{path}:{searched.count(chr(10), 0, hit.start()) + 1}: {why}"
     if path.endswith((".h", ".cc")):
         yield from check_comments(path, text)
+    if path.startswith("src/") and path.endswith((".h", ".cc")):
+        yield from statements.check(path, text)
     if text and not text.endswith("\n"):
         yield f"{path}: no newline at the end"
     if path.endswith(".h"):

@@ -46,7 +46,7 @@ Result<Piece> decode_piece(const PieceId& id, Bytes object, std::string& buffer)
     if (std::string file; line.read("piece", file, piece.offset, size))
       piece.file = file_named(file, line);
   });
-  if (!read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read);
   if (size == 0 || size > Piece::kBytesMax) return damaged(name, "its size is out of range");
   buffer.reserve(Piece::kBytesMax);
   buffer.resize(size);
@@ -101,7 +101,7 @@ Result<Base> decode_base(const std::string& name, Bytes object) {
       if (line.require(first && last != nullptr)) last->runs.push_back({*first, count});
     }
   });
-  if (!read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read);
   return base;
 }
 
@@ -166,7 +166,7 @@ Result<History> decode_history(const VersionId& id, Bytes object) {
         line.require(change.slots.find_first_not_of("0123456789,-") == Bytes::npos))
       history.slot_changes.push_back(change);
   });
-  if (!read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read);
   return history;
 }
 

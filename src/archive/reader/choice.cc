@@ -208,13 +208,12 @@ Status check_all_slots(const Catalogs& catalogs) {
 // else the millisecond before it.
 Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms) {
   Choice choice;
-  if (Status read = read_until(catalogs, wish.until, now_ms, choice); !read.ok())
-    return Error{read.error()};
+  RETURN_IF_ERROR(read_until(catalogs, wish.until, now_ms, choice));
   if (catalogs.empty()) return Error{"the archive is empty"};
   Result<std::string> shard = choice.before && wish.shard.empty()
                                   ? choice.shard
                                   : choose_shard(catalogs, wish, choice.time_ms);
-  if (!shard.ok()) return Error{shard.error()};
+  RETURN_IF_ERROR(shard);
   if (choice.before && *shard == choice.shard) {
     if (wish.history.empty() || wish.history == choice.history->name) return choice;
     return Error{"that flush belongs to the history " + choice.history->name};
@@ -223,7 +222,7 @@ Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms
   const Catalog& catalog = catalogs.at(*shard);
   auto history =
       wish.history.empty() ? history_at(catalog, time_ms) : history_named(catalog, wish.history);
-  if (!history.ok()) return Error{history.error()};
+  RETURN_IF_ERROR(history);
   if (const Flush* own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr)
     return Choice{*shard, *history, (*history)->base_before(*own), own->time_ms, own->record};
   return Choice{*shard, *history, (*history)->base_at(time_ms), time_ms, std::nullopt};

@@ -29,7 +29,7 @@ class Download {
     for (const Kind kind : {Kind::kKept, Kind::kLog}) {
       for (const auto& [name, file] : base.files) {
         if (name.kind != kind) continue;
-        if (Status fetched = fetch_file(file); !fetched.ok()) return fetched;
+        RETURN_IF_ERROR(fetch_file(file));
         if (!builder_.has_read(name, file)) return damaged(id.name(), "its pieces do not fit");
       }
     }
@@ -43,10 +43,10 @@ class Download {
     PieceId id{{choice.history->name, Series::Kind::kStream}, base.next_stream_piece};
     for (; !builder_.is_done(); id.number++) {
       auto object = bucket_.get(id.name());
-      if (!object.ok()) return Error{object.error()};
+      RETURN_IF_ERROR(object);
       Result<Piece> piece = decode(id, *object);
       if (piece.ok()) {
-        if (Status added = add(id, *piece); !added.ok()) return added;
+        RETURN_IF_ERROR(add(id, *piece));
       } else if (id.number <= choice.history->stream_pieces) {
         const int64_t sound_ms = std::max(builder_.newest_ms(), choice.base->time_ms);
         return Error{piece.error() + ". Try a time before " + utc_text(sound_ms)};
@@ -70,8 +70,8 @@ class Download {
       for (PieceId id = run.first; id.number - run.first.number < run.count; id.number++) {
         auto object = bucket_.get(id.name());
         Result<Piece> piece = object.ok() ? decode(id, *object) : Error{object.error()};
-        if (!piece.ok()) return Error{piece.error()};
-        if (Status added = add(id, *piece); !added.ok()) return added;
+        RETURN_IF_ERROR(piece);
+        RETURN_IF_ERROR(add(id, *piece));
       }
     }
     return Ok{};
@@ -110,7 +110,7 @@ Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
   Download running(bucket, directory, progress);
   Status fetched = running.fetch_base(*choice.base, base);
   if (fetched.ok()) fetched = running.fetch_stream(choice, base);
-  if (!fetched.ok()) return Error{fetched.error()};
+  RETURN_IF_ERROR(fetched);
   return running.time_reached(choice);
 }
 

@@ -79,7 +79,7 @@ struct ShardLister {
 
 Result<Listing> list_once(Bucket& bucket) {
   auto catalogs = read_catalogs(bucket);
-  if (!catalogs.ok()) return Error{catalogs.error()};
+  RETURN_IF_ERROR(catalogs);
   std::vector<ShardSlots> shards = shards_at(*catalogs, kNewestMs);
   if (catalogs->contains("")) shards.emplace(shards.begin());
   Listing listing;
@@ -93,7 +93,7 @@ Result<Listing> list_once(Bucket& bucket) {
     }
     ShardBucket its_bucket(bucket, id);
     Result<ListedPieces> pieces = ListedPieces::read(its_bucket);
-    if (!pieces.ok()) return Error{pieces.error()};
+    RETURN_IF_ERROR(pieces);
     ShardLister{its_bucket, catalogs->at(id), *pieces, listing}.add_all();
   }
   return listing;

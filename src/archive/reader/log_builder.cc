@@ -61,7 +61,7 @@ Bytes LogBuilder::take(Bytes& bytes, uint64_t size) {
 Status LogBuilder::begin_file(aof::FileName name, Bytes& bytes) {
   constexpr int kFileMode = 0640;
   Result<FileHeader> next = aof::decode_file_header(bytes);
-  if (!next.ok()) return Error{next.error()};
+  RETURN_IF_ERROR(next);
   const bool continues = next->kind == header_.kind && next->number == header_.number + 1 &&
                          next->log_id == header_.log_id && next->previous_file_bytes == read_;
   if (name != aof::FileName{next->kind, next->number} || frame_left_ != 0 ||

@@ -33,7 +33,7 @@ void note_if_flush(const Record& command, Flush flush, std::vector<Flush>& flush
 Status FileScanner::open(aof::LogTail& tail, aof::FileName name, uint64_t size_max) {
   close();
   Result<int> opened = tail.open(name);
-  if (!opened.ok()) return Error{opened.error()};
+  RETURN_IF_ERROR(opened);
   file_ = *opened;
   name_ = name;
   struct stat about {};
@@ -84,7 +84,7 @@ Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_ma
     Status sound = verify_records(records, frame);
     if (sound.ok() && (frame.flags & aof::FrameHeader::kCompactor) == 0)
       sound = scan_records(records, frame, found);
-    if (!sound.ok()) return Error{sound.error()};
+    RETURN_IF_ERROR(sound);
     found.end = records + frame.bytes;
   }
   return found;
@@ -93,7 +93,7 @@ Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_ma
 Status FileScanner::verify_records(uint64_t begin, const aof::FrameHeader& frame) {
   for (uint64_t done = 0;;) {
     Result<Bytes> part = read(begin + done, std::min(frame.bytes - done, kReadStepBytes));
-    if (!part.ok()) return Error{part.error()};
+    RETURN_IF_ERROR(part);
     done += part->size();
     if (done == frame.bytes)
       return sum_.finish(*part) == frame.records_sum ? Status(Ok{}) : damage_at(begin);

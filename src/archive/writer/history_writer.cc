@@ -38,9 +38,9 @@ HistoryWriter::HistoryWriter(Term& term, Bucket& bucket, Health& health, const S
 Status HistoryWriter::run(const std::string& server) {
   history_.server = server;
   Result<bool> has_cut = await_first_cut();
-  if (!has_cut.ok()) return Error{has_cut.error()};
+  RETURN_IF_ERROR(has_cut);
   if (!*has_cut) return Ok{};
-  if (Status begun = begin_history(); !begun.ok()) return begun;
+  RETURN_IF_ERROR(begin_history());
   Status sent = send_rounds();
   save_sent_files(tail_.directory(), known_files());
   if (scanner_.has_found_damage()) term_.ask_for_rewrite();
@@ -60,7 +60,7 @@ Result<bool> HistoryWriter::await_first_cut() {
       return true;
     }
     if (state.end_reason != EndReason::kOpen) return false;
-    if (Status goes_on = pause_(pause_ms); !goes_on.ok()) return Error{goes_on.error()};
+    RETURN_IF_ERROR(pause_(pause_ms));
   }
 }
 
@@ -72,15 +72,15 @@ Status HistoryWriter::begin_history() {
   Status done = await_sync(next_cut_->end);
   if (done.ok()) done = uploader_.retry([this] { return bucket_.announce(); });
   if (done.ok()) done = put_manifest();
-  if (!done.ok()) return done;
+  RETURN_IF_ERROR(done);
 
   Result<Catalog> catalog = uploader_.read<Catalog>();
-  if (!catalog.ok()) return Error{catalog.error()};
+  RETURN_IF_ERROR(catalog);
   find_parent(history_, *catalog, *next_cut_, tail_);
   base_.files = load_sent_files(tail_.directory());
   Result<ListedPieces> listed =
       base_.files.empty() ? ListedPieces() : uploader_.read<ListedPieces>();
-  if (!listed.ok()) return Error{listed.error()};
+  RETURN_IF_ERROR(listed);
   std::erase_if(base_.files, [&](const auto& file) {
     return listed->all.first_missing(file.second).has_value();
   });
@@ -112,7 +112,7 @@ Status HistoryWriter::send_rounds() {
       done = publish(sent_);
     }
     if (done.ok()) done = pause_(has_work ? 0 : kRoundMs);
-    if (!done.ok()) return done;
+    RETURN_IF_ERROR(done);
   }
 }
 
@@ -150,7 +150,7 @@ Status HistoryWriter::choose_goal(const Term::State& state) {
 
 Status HistoryWriter::await_sync(const aof::LogEnd& end) {
   while (!term_.is_synced(end)) {
-    if (Status goes_on = pause_(kSoonMs); !goes_on.ok()) return goes_on;
+    RETURN_IF_ERROR(pause_(kSoonMs));
   }
   return Ok{};
 }
@@ -159,9 +159,7 @@ Status HistoryWriter::advance_stream() {
   aof::LogOffset& at = history_.end;
   const aof::LogOffset to = goal_->end.offset;
   const aof::FileName name{.number = at.file};
-  if (Status open = scanner_.open(tail_, name, at.file == to.file ? to.byte : UINT64_MAX);
-      !open.ok())
-    return open;
+  RETURN_IF_ERROR(scanner_.open(tail_, name, at.file == to.file ? to.byte : UINT64_MAX));
   const aof::FileHeader& header = scanner_.header();
   if (at.byte == 0 && (header.flags & aof::FileHeader::kAfterFailedSync) != 0)
     return Error{"the disk of the AOF has failed"};
@@ -169,7 +167,7 @@ Status HistoryWriter::advance_stream() {
   if (at.byte < scanner_.size()) {
     const auto file = streamed_.try_emplace(name, ArchivedFile{0, at.byte, at.byte, {}}).first;
     Result<bool> has_frames = uploader_.send_piece(scanner_, stream_, file->second);
-    if (!has_frames.ok()) return Error{has_frames.error()};
+    RETURN_IF_ERROR(has_frames);
     if (*has_frames) note_frames(stream_.frames);
   }
   if (at.file < to.file && at.byte >= scanner_.size()) {
@@ -197,8 +195,8 @@ Status HistoryWriter::publish(const Term::Point& point) {
   history_.until_ms =
       std::max({history_.until_ms, history_.changed_ms, base_id_.time_ms, point.time.unix_ms});
   sent_ = point;
-  if (Status found = check_last_manifest(); !found.ok()) return found;
-  if (Status put = put_manifest(); !put.ok()) return put;
+  RETURN_IF_ERROR(check_last_manifest());
+  RETURN_IF_ERROR(put_manifest());
   if (const int64_t now_ms = monotonic_clock_ms(); now_ms - saved_ms_ >= kSaveSentEveryMs) {
     saved_ms_ = now_ms;
     save_sent_files(tail_.directory(), known_files());
@@ -213,7 +211,7 @@ Status HistoryWriter::check_last_manifest() {
   bool exists = false;
   Status read = uploader_.retry([&]() -> Status {
     auto object = bucket_.get(name);
-    if (!object.ok()) return Error{object.error()};
+    RETURN_IF_ERROR(object);
     exists = object->has_value();
     return Ok{};
   });
@@ -261,7 +259,7 @@ void HistoryWriter::begin_base() {
 Status HistoryWriter::advance_base() {
   for (; !unsent_files_.empty(); unsent_files_.erase(unsent_files_.begin())) {
     const auto [name, bytes] = *unsent_files_.begin();
-    if (Status open = scanner_.open(tail_, name, bytes); !open.ok()) return open;
+    RETURN_IF_ERROR(scanner_.open(tail_, name, bytes));
     ArchivedFile& file = base_.files[name];
     if (file.salt != scanner_.header().salt || file.end > bytes) file = {};
     if (file.end < bytes) {
@@ -277,10 +275,10 @@ Status HistoryWriter::advance_base() {
 Status HistoryWriter::finish_base() {
   base_.next_base_piece = base_upload_.next.number;
   const std::string name = base_id_.name();
-  if (Status put = uploader_.put(name, encode_base(name, base_)); !put.ok()) return put;
+  RETURN_IF_ERROR(uploader_.put(name, encode_base(name, base_)));
   history_.newest_base = base_id_;
   saved_ms_ = monotonic_clock_ms() - kSaveSentEveryMs;
-  if (Status put = publish(sent_); !put.ok()) return put;
+  RETURN_IF_ERROR(publish(sent_));
   health_.bases++;
   health_.recover(Health::kHistory);
   if (base_id_.number == 1) {

@@ -57,7 +57,7 @@ struct PrunePlan {
     for (auto id = oldest ? history.bases.find(*oldest) : history.bases.end();
          id != history.bases.end(); ++id) {
       auto object = bucket.get(id->name());
-      if (!object.ok()) return Error{object.error()};
+      RETURN_IF_ERROR(object);
       Result<Base> base = decode_base(id->name(), object->value_or(""));
       if (base.ok()) {
         keep_from(history.name, *base);
@@ -80,12 +80,12 @@ struct PrunePlan {
   // Manifests go first, so that no listed span ever lacks a piece.
   Status remove_the_rest(const PieceSet& listed) {
     for (const std::string& name : manifests) {
-      if (Status removed = bucket.remove(name); !removed.ok()) return removed;
+      RETURN_IF_ERROR(bucket.remove(name));
     }
     for (const auto& [first, end] : listed.ranges()) {
       for (PieceId id = first; id.number < end; id.number++) {
         if (needed.contains(id)) continue;
-        if (Status removed = bucket.remove(id.name()); !removed.ok()) return removed;
+        RETURN_IF_ERROR(bucket.remove(id.name()));
       }
     }
     return Ok{};
@@ -107,7 +107,7 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
   if (!history->is_readable) return Error{history->problem};
   const std::string name = history->bases.rbegin()->name();
   auto object = bucket.get(name);
-  if (!object.ok()) return Error{object.error()};
+  RETURN_IF_ERROR(object);
   Result<Base> base = *object ? decode_base(name, **object) : missing(name);
   if (!base.ok()) return Pruned{base.error()};
   const std::optional<PieceId> lost = pieces.first_missing(*base, *history);
@@ -118,9 +118,9 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
 
 Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int64_t keep_ms) {
   Result<Catalog> catalog = Catalog::read(bucket);
-  if (!catalog.ok()) return Error{catalog.error()};
+  RETURN_IF_ERROR(catalog);
   Result<ListedPieces> pieces = ListedPieces::read(bucket);
-  if (!pieces.ok()) return Error{pieces.error()};
+  RETURN_IF_ERROR(pieces);
   Result<Pruned> checked = check_newest_point(bucket, catalog->find(own), *pieces);
   if (!checked.ok() || !checked->own_damage.empty()) return checked;
 

@@ -15,9 +15,9 @@ Status Uploader::retry(const std::function<Status()>& attempt) {
       health_.recover(Health::kTransfer);
       return Ok{};
     }
-    if (Status goes_on = pause_(0); !goes_on.ok()) return goes_on;
+    RETURN_IF_ERROR(pause_(0));
     health_.fail(Health::kTransfer, tried.error());
-    if (Status goes_on = pause_(pause_ms); !goes_on.ok()) return goes_on;
+    RETURN_IF_ERROR(pause_(pause_ms));
   }
 }
 
@@ -30,20 +30,20 @@ Status Uploader::put(const std::string& name, Bytes content) {
 Result<bool> Uploader::send_piece(FileScanner& scanner, Upload& upload, ArchivedFile& file) {
   if (upload.pieces_sent == 0) {
     Result<FileScanner::Frames> frames = scanner.scan(file.end);
-    if (!frames.ok()) return Error{frames.error()};
+    RETURN_IF_ERROR(frames);
     upload.frames = std::move(*frames);
   }
   const uint64_t offset = file.end + upload.pieces_sent * Piece::kBytesMax;
   Result<Bytes> bytes =
       scanner.read(offset, std::min(upload.frames.end - offset, Piece::kBytesMax));
-  if (!bytes.ok()) return Error{bytes.error()};
+  RETURN_IF_ERROR(bytes);
   const aof::FileHeader& header = scanner.header();
   const int64_t began_us = thread_cpu_us();
   Status sent = encode_piece(upload.next, {{header.kind, header.number}, offset, *bytes}, object_);
   health_.compression_us += static_cast<uint64_t>(thread_cpu_us() - began_us);
   scanner.close();  // An open file would keep its space while the bucket is away.
   if (sent.ok()) sent = put(upload.next.name(), object_);
-  if (!sent.ok()) return Error{sent.error()};
+  RETURN_IF_ERROR(sent);
   upload.next.number++;
   upload.pieces_sent++;
   if (offset + bytes->size() < upload.frames.end) return false;

@@ -50,10 +50,9 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
                                                    const Options& options) {
   auto file = std::make_unique<NodesFile>(options.cluster_config_file);
   Result<std::optional<ClusterView>> read = file->open();
-  if (!read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read);
   const std::optional<ClusterView>& saved = *read;
-  if (Status fits = saved ? check_mode(*saved, options) : Ok{}; !fits.ok())
-    return Error{fits.error()};
+  RETURN_IF_ERROR(saved ? check_mode(*saved, options) : Ok{});
   std::unique_ptr<BusThread> bus(
       new BusThread(server, replicator, options, std::move(file), saved ? &*saved : nullptr));
   if (const Status listens = bus->sockets_.listen(options); !listens.ok()) {
@@ -94,10 +93,10 @@ BusThread::~BusThread() { discard_all(); }
 // This thread performs the first actions itself, so a nodes.conf that cannot be written stops the
 // start.
 Status BusThread::run_thread() {
-  if (Status saved = perform(state_.take_work()); !saved.ok()) return saved;
+  RETURN_IF_ERROR(perform(state_.take_work()));
   sockets_.start();
   Result<Thread> started = start_thread("cluster bus", [this] { loop_.run(); });
-  if (!started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(started);
   thread_ = std::move(*started);
   return Ok{};
 }
@@ -125,7 +124,7 @@ Status BusThread::start(bool is_snapshot) {
     tell_shards(effects);
   });
   await_jobs();
-  if (!looked.ok()) return looked;
+  RETURN_IF_ERROR(looked);
   if (!thread_.joinable()) {
     const Status runs = run_thread();
     return runs.ok() ? slot_migrator_.start_thread() : runs;

@@ -51,10 +51,10 @@ Status NodesFile::lock() {
 
 Result<std::optional<ClusterView>> NodesFile::open() {
   using Saved = std::optional<ClusterView>;
-  if (const Status locked = lock(); !locked.ok()) return Error{locked.error()};
+  RETURN_IF_ERROR(lock());
   if (access(path_.c_str(), F_OK) != 0 && errno == ENOENT) return Saved();
   Result<std::string> text = read_small_file(path_);
-  if (!text.ok()) return Error{text.error()};
+  RETURN_IF_ERROR(text);
   if (text->empty()) return Saved();
   Result<ClusterView> view = read_nodes_conf(*text);
   if (!view.ok()) {

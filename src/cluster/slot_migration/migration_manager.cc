@@ -64,11 +64,10 @@ Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& rang
 }
 
 Status check_exports(const ClusterView& view, const std::vector<ExportRequest>& requests) {
-  if (Status fit = check_node(view, true); !fit.ok()) return fit;
+  RETURN_IF_ERROR(check_node(view, true));
   SlotSet named;
   for (const ExportRequest& request : requests) {
-    if (Status fit = check_ranges(view, request.ranges, view.myself(), &named); !fit.ok())
-      return fit;
+    RETURN_IF_ERROR(check_ranges(view, request.ranges, view.myself(), &named));
     if (!is_node_id(request.target))
       return Error{"Invalid node name: " + printable(request.target, kIdShown)};
     const NodeView* const target = view.find(request.target);
@@ -80,7 +79,7 @@ Status check_exports(const ClusterView& view, const std::vector<ExportRequest>& 
 }
 
 Status check_import(const ClusterView& view, const ImportRequest& request) {
-  if (Status fit = check_node(view, !request.resumes); !fit.ok()) return fit;
+  RETURN_IF_ERROR(check_node(view, !request.resumes));
   if (!is_node_id(request.name)) return Error{"The name of a move has 40 hex digits"};
   const NodeView* const source = is_node_id(request.source) ? view.find(request.source) : nullptr;
   if (source == nullptr) return Error{"Target node does not know the source node"};
@@ -108,7 +107,7 @@ MigrationStatus::Entry MigrationManager::entry_of(const MigrationRecord& record,
 Result<std::vector<MigrationRecord>> MigrationManager::admit_exports(
     const std::vector<ExportRequest>& requests, const std::vector<std::string>& names) {
   const std::shared_ptr<const ClusterView> view = context_.host.view();
-  if (Status fit = check_exports(*view, requests); !fit.ok()) return Error{fit.error()};
+  RETURN_IF_ERROR(check_exports(*view, requests));
   if (!context_.host.leads(context_.host.role_epoch())) return Error{kMayLackKeys};
   std::vector<MigrationRecord> records;
   std::vector<MigrationStatus::Entry> entries;
@@ -117,7 +116,7 @@ Result<std::vector<MigrationRecord>> MigrationManager::admit_exports(
                        group_of(*view->find(request.target)), slots_in(request.ranges)});
     entries.push_back(entry_of(records.back(), false));
   }
-  if (Status added = context_.status.add(entries); !added.ok()) return Error{added.error()};
+  RETURN_IF_ERROR(context_.status.add(entries));
   return records;
 }
 
@@ -129,7 +128,7 @@ MigrationRecord MigrationManager::record_of(const ImportRequest& request) const 
 }
 
 Status MigrationManager::check(const ImportRequest& request) const {
-  if (Status fit = check_import(*context_.host.view(), request); !fit.ok()) return fit;
+  RETURN_IF_ERROR(check_import(*context_.host.view(), request));
   if (!context_.host.leads(context_.host.role_epoch())) return Error{kMayLackKeys};
   return request.resumes ? Ok{} : context_.status.has_room_for(entry_of(record_of(request), true));
 }

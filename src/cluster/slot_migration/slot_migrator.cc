@@ -35,7 +35,7 @@ SlotMigrator::SlotMigrator(Server& server, Cluster& cluster, ServerHost::AdminHa
 
 Status SlotMigrator::start_thread() {
   Result<Thread> started = cobnut::start_thread("slot mover", [this] { loop_.run(); });
-  if (!started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(started);
   thread_ = std::move(*started);
   return Ok{};
 }
@@ -59,13 +59,13 @@ Status SlotMigrator::start(const std::vector<ExportRequest>& requests) {
   std::vector<std::string> names(requests.size());
   for (std::string& name : names) name = random_hex(kNameDigits);
   Result<std::vector<MigrationRecord>> records = migrations_.admit_exports(requests, names);
-  if (!records.ok()) return Error{records.error()};
+  RETURN_IF_ERROR(records);
   post_call([this, records = std::move(*records)] { migrations_.begin_exports(records); });
   return Ok{};
 }
 
 Status SlotMigrator::check(const ImportRequest& request) const {
-  if (Status fit = migrations_.check(request); !fit.ok()) return fit;
+  RETURN_IF_ERROR(migrations_.check(request));
   if (!request.resumes && host_.server().cluster.migrator->has_strays())
     return Error{"This node still sends the keys of a slot that it has lost"};
   return Ok{};

@@ -129,8 +129,8 @@ bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefiniti
   const std::vector<std::string> known_warnings = map_warnings(server.options.current());
   const std::vector<MapDefinition> maps_before = server.options.current().maps;
   const Status changed = server.options.update([&](Options& options) -> Status {
-    if (Status edited = edit(options.maps); !edited.ok()) return edited;
-    if (Status fits = check_maps(options); !fits.ok()) return fits;
+    RETURN_IF_ERROR(edit(options.maps));
+    RETURN_IF_ERROR(check_maps(options));
     return server.maps.prepare(options);
   });
   if (!changed.ok()) {
@@ -153,7 +153,7 @@ bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefiniti
 void cmd_map_set(Context& cx, Args args) {
   if (args.size() % 2 != 0) return cx.reply.error(err::kSyntax);
   const auto set_fields = [&](std::vector<MapDefinition>& maps) -> Status {
-    if (Status named = check_map_name(args[1]); !named.ok()) return named;
+    RETURN_IF_ERROR(check_map_name(args[1]));
     auto map = std::ranges::find(maps, args[1], &MapDefinition::name);
     if (map == maps.end()) map = maps.insert(map, {.name = std::string(args[1])});
     for (size_t i = 2; i < args.size(); i += 2) {
@@ -162,7 +162,7 @@ void cmd_map_set(Context& cx, Args args) {
           !allows(cx.server.options.current().enable_protected_configs, cx.client.local))
         return Error{std::string(field->name) +
                      " can be set at run time only with enable-protected-configs"};
-      if (Status set = set_map_field(*map, args[i], args[i + 1]); !set.ok()) return set;
+      RETURN_IF_ERROR(set_map_field(*map, args[i], args[i + 1]));
     }
     return Ok{};
   };

@@ -102,7 +102,7 @@ Status change_options(Server& server, Options& options, std::span<const ConfigPa
   const Options& before = server.options.current();
   Status set = config_set(options, pairs, allows(options.enable_protected_configs, client.local));
   if (set.ok() && !server.lifecycle.has_data()) set = refuse_while_loading(before, options);
-  if (!set.ok()) return set;
+  RETURN_IF_ERROR(set);
   if (options.backup_count > before.backup_count && !server.maps.table()->refilled().empty())
     return config_set_failed("backup-count", err::kLogLacksMap);
   if (options.dir != before.dir) {

@@ -19,7 +19,7 @@ Status KeyScan::run_slice(const Visit& visit) {
   do {
     if (!chosen_.empty()) {
       Result<Next> next = visit_next(shard.keyspace, visit);
-      if (!next.ok()) return Error{next.error()};
+      RETURN_IF_ERROR(next);
       if (*next != Next::kRetry) pop_key();
       is_stopped_ = *next == Next::kStop;
       if (*next != Next::kKey) break;

@@ -64,7 +64,7 @@ Result<std::unique_ptr<MasterPort>> MasterPort::open(Server& server, Acceptor& a
   if (Status applied = port->apply(options); !applied.ok())
     return Error{"master-port: " + applied.error()};
   Result<Thread> started = start_thread("master-port", [&self = *port] { self.loop_.run(); });
-  if (!started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(started);
   port->thread_ = std::move(*started);
   server.cluster.group->watch([&self = *port](const auto&, const auto&) {
     self.post_call([&self] { self.follow_view(); });
@@ -151,7 +151,7 @@ Status MasterPort::listen(const std::vector<std::string>& addresses) {
   for (const std::string& address : addresses) {
     if (std::ranges::find(bound_, address, &Bound::address) != bound_.end()) continue;
     Result<std::optional<int>> fd = listen_tcp(address, port_, backlog_);
-    if (!fd.ok()) return Error{fd.error()};
+    RETURN_IF_ERROR(fd);
     if (!*fd) continue;
     Listener& listener = listeners_.add(static_cast<Listener::Owner&>(*this), **fd, false);
     listener.start(loop_);

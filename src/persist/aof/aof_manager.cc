@@ -83,14 +83,14 @@ void AofManager::copy_options(const Options& options) {
 Status AofManager::load_at_start(DumpSaver& saver) {
   const Options options = options_now();
   copy_options(options);
-  if (Status whole = check_no_restore(options.dir); !whole.ok()) return whole;
+  RETURN_IF_ERROR(check_no_restore(options.dir));
   if (!options.appendonly) {
     const std::string newer = warn_of_unread(options);
     if (newer == directory_of(options)) dump_at_start_ = fingerprint_of(dump_path(options));
     return saver.load_at_start(&checkpoint_);
   }
   auto directory = LogDirectory::open(directory_of(options));
-  if (!directory.ok()) return Error{directory.error()};
+  RETURN_IF_ERROR(directory);
   LogTail::remove_links(directory_of(options));
   post_with_all_shards(server_, [this] { keep_locations(true); }).wait();
   if (is_dump_newer(options, directory_of(options)))
@@ -105,7 +105,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
   if ((*directory)->free_bytes() < std::max(options.min_free_disk, kShortDiskBytes))
     cut_unfinished_copies(**directory);
   auto begun = load_log(server_, directory_of(options), {.read = how, .then = then});
-  if (!begun.ok()) return Error{begun.error()};
+  RETURN_IF_ERROR(begun);
   if (begun->log_id != 0) {
     if (!server_.aof.lacks_keys.load()) checkpoint_ = begun->checkpoint;
     if (begun->has_damage) write_anew();
@@ -117,9 +117,9 @@ Status AofManager::load_at_start(DumpSaver& saver) {
                                .name = options.appendfilename,
                                .cuts_torn_end = options.aof_load_truncated};
   auto imported = import_aof(server_, options.dir, names);
-  if (!imported.ok()) return Error{imported.error()};
+  RETURN_IF_ERROR(imported);
   if (!*imported) {
-    if (Status loaded = saver.load_at_start(&checkpoint_); !loaded.ok()) return loaded;
+    RETURN_IF_ERROR(saver.load_at_start(&checkpoint_));
   }
   return begin_log(begun->next_number, std::move(*directory));
 }
@@ -139,7 +139,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
                          .marks = begun.marks,
                          .log_id = begun.log_id};
   Status writes = write_from(first, std::move(directory), begun.has_damage);
-  if (!writes.ok()) return writes;
+  RETURN_IF_ERROR(writes);
   compactor_.resume_after(begun.live_bytes, begun.has_locations);
   compactor_.note_swap(begun.last_swap);
   if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
@@ -173,9 +173,9 @@ Status AofManager::load_dump_instead(const Options& options, DumpSaver& saver,
             "%s was saved after the AOF in %s was turned off, so it is loaded instead, and a new "
             "AOF is started",
             options.dbfilename.c_str(), directory->path().c_str());
-  if (Status loaded = saver.load_at_start(&checkpoint_); !loaded.ok()) return loaded;
+  RETURN_IF_ERROR(saver.load_at_start(&checkpoint_));
   auto number = directory->next_number();
-  if (!number.ok()) return Error{number.error()};
+  RETURN_IF_ERROR(number);
   return begin_log(*number, std::move(directory));
 }
 
@@ -224,8 +224,7 @@ Status AofManager::write_from(const FileHeader& first, std::unique_ptr<LogDirect
                               bool has_damage) {
   ASSERT(server_.shards.are_all_held());  // E2
   set_path(directory->path());
-  if (Status begun = begin_writer(std::move(directory), first, has_damage); !begun.ok())
-    return begun;
+  RETURN_IF_ERROR(begin_writer(std::move(directory), first, has_damage));
   server_.aof.on.store(true);
   server_.aof.gates_replies.store(always_.load());
   feed_.add_reader(writer_.reader(), this);
@@ -235,7 +234,7 @@ Status AofManager::write_from(const FileHeader& first, std::unique_ptr<LogDirect
 // With the thread of the compactions, so that a rewrite never finds that it cannot be made.
 Status AofManager::begin_writer(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
                                 bool has_damage) {
-  if (Status started = compactor_.start(); !started.ok()) return started;
+  RETURN_IF_ERROR(compactor_.start());
   return writer_.begin(std::move(directory), first, has_damage);
 }
 
@@ -404,7 +403,7 @@ Status AofManager::begin_beside_data(const std::string& path) {
   std::unique_ptr<LogDirectory> directory;
   if (path != this->path() || directory_id(path) != directory_id_) {
     auto opened = LogDirectory::open(path);
-    if (!opened.ok()) return Error{opened.error()};
+    RETURN_IF_ERROR(opened);
     directory = std::move(*opened);
   }
   FileHeader first{.flags = FileHeader::kBesideData, .number = 1, .log_id = secure_random()};
@@ -413,7 +412,7 @@ Status AofManager::begin_beside_data(const std::string& path) {
     begun = writer_.begin_anew(std::move(directory), first);
   } else {
     auto number = directory->next_number();
-    if (!number.ok()) return Error{number.error()};
+    RETURN_IF_ERROR(number);
     first.number = *number;
     // An older log was off since the start.
     if (first.number > 1 && read_off_mark(path).last == 0)
@@ -425,7 +424,7 @@ Status AofManager::begin_beside_data(const std::string& path) {
 }
 
 Status AofManager::begin_recording(const Options& options) {
-  if (Status begun = begin_beside_data(directory_of(options)); !begun.ok()) return begun;
+  RETURN_IF_ERROR(begin_beside_data(directory_of(options)));
   keep_locations(true);
   feed_.add_reader(writer_.reader(), this);
   return Ok{};

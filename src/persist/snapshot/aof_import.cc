@@ -198,7 +198,7 @@ class Importer {
       if (torn) return note_torn_end(is_last);
       if (next == AofRequests::Next::kEnd) return Ok{};
       argv[0] = replay_.with_original_name(argv)[0];
-      if (Status taken = take(argv); !taken.ok()) return taken;
+      RETURN_IF_ERROR(take(argv));
     }
   }
 
@@ -219,7 +219,7 @@ class Importer {
     if (equal_ignore_case(argv[0], "exec")) {
       in_transaction_ = false;
       for (const Argv& queued : std::exchange(queued_, {})) {
-        if (Status done = run(queued); !done.ok()) return done;
+        RETURN_IF_ERROR(run(queued));
       }
       return Ok{};
     }
@@ -233,7 +233,7 @@ class Importer {
       const auto db = parse_int(argv[1]);
       if (!db || *db < 0) return Error{"it has a database " + printable(argv[1], 32)};
       const int databases = server_.shards[0]->keyspace.databases();
-      if (Status known = check_database(*db, databases); !known.ok()) return known;
+      RETURN_IF_ERROR(check_database(*db, databases));
       db_ = static_cast<int>(*db);
       return Ok{};
     }
@@ -246,7 +246,7 @@ class Importer {
     const auto others = translate_request(argv);
     if (!others) return run_here(argv);
     for (const std::vector<std::string>& other : *others) {
-      if (Status done = run_here(Argv(other.begin(), other.end())); !done.ok()) return done;
+      RETURN_IF_ERROR(run_here(Argv(other.begin(), other.end())));
     }
     return Ok{};
   }
@@ -345,11 +345,11 @@ Result<std::vector<AofPart>> find_parts(const std::string& directory, const AofI
   const std::string subdirectory = directory + "/" + how.directory;
   const std::string manifest = subdirectory + "/" + how.name + ".manifest";
   auto found = is_there(manifest);
-  if (!found.ok()) return Error{found.error()};
+  RETURN_IF_ERROR(found);
   if (*found) return read_manifest(manifest, subdirectory);
   const std::string single = directory + "/" + how.name;
   found = is_there(single);
-  if (!found.ok()) return Error{found.error()};
+  RETURN_IF_ERROR(found);
   std::vector<AofPart> parts;
   if (*found) parts.push_back({.path = single});
   return parts;
@@ -359,15 +359,14 @@ Result<std::vector<AofPart>> find_parts(const std::string& directory, const AofI
 
 Result<bool> import_aof(Server& server, const std::string& directory, const AofImportOptions& how) {
   auto found = find_parts(directory, how);
-  if (!found.ok()) return Error{found.error()};
+  RETURN_IF_ERROR(found);
   const std::vector<AofPart>& parts = *found;
   if (parts.empty()) return false;
   const int64_t began_ms = monotonic_clock_ms();
   const ShardsAtImport shards(server);
   Importer importer(server, how);
   for (const AofPart& part : parts) {
-    if (Status added = importer.add(part.path, &part == &parts.back()); !added.ok())
-      return Error{added.error()};
+    RETURN_IF_ERROR(importer.add(part.path, &part == &parts.back()));
   }
   if (importer.failures() > 0) {
     log::warning("aof", "%llu commands of the append-only file failed, the first one: %s",

@@ -12,7 +12,7 @@ Status ColdKeyWriter::take_some(ColdKeys& keys) {
 }
 
 Status ColdKeyWriter::flush() {
-  if (Status written = advance(); !written.ok()) return written;
+  RETURN_IF_ERROR(advance());
   return advance();
 }
 
@@ -53,7 +53,7 @@ Status ColdKeyWriter::write(const ColdKeys& keys) {
     }
     if (next != keys.end() && next->db == key.db && records_.size() < rdb::KeyRecords::kBytesMax)
       continue;
-    if (Status written = file_.add(key.db, records_); !written.ok()) return written;
+    RETURN_IF_ERROR(file_.add(key.db, records_));
     records_.clear();
   }
   return Ok{};

@@ -87,9 +87,9 @@ Status write_database(Server& server, int db, bool includes_expired, rdb::FileWr
   for (Shard* shard : server.shards) {
     Keyspace& keyspace = shard->keyspace;
     const IgnoreExpiry still(keyspace, includes_expired || keyspace.is_in_import_mode());
-    if (Status done = write_table(keyspace, db, file, records, cold); !done.ok()) return done;
+    RETURN_IF_ERROR(write_table(keyspace, db, file, records, cold));
   }
-  if (Status done = file.add(db, records); !done.ok()) return done;
+  RETURN_IF_ERROR(file.add(db, records));
   records.clear();
   return cold.flush();
 }
@@ -208,7 +208,7 @@ namespace {
 Status write_dump_at(Server& server, const std::string& path, const rdb::Origin& origin) {
   const rdb::FileForm form = dump_form(server.options.current());
   auto file = rdb::FileWriter::create(path, form);
-  if (!file.ok()) return Error{file.error()};
+  RETURN_IF_ERROR(file);
   // At a shutdown the log is complete, and needs no more room.
   if (server.lifecycle.phase() != Phase::kLastSave)
     (*file)->keep_free(log_reserve(server.options.current()));
@@ -222,8 +222,7 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
     return evict_unreadable(server, key.db, key.stub.entry(), fault);
   });
   for (int db = 0; db < server.shards[0]->keyspace.databases(); db++) {
-    Status written = write_database(server, db, includes_expired, **file, records, cold);
-    if (!written.ok()) return written;
+    RETURN_IF_ERROR(write_database(server, db, includes_expired, **file, records, cold));
   }
   // The origin precedes the evictions, and after the last save no replica may hear of them.
   if (lacks_keys && origin.is_whole()) {
@@ -250,7 +249,7 @@ Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const Dum
     if (how.progress) how.progress(so_far.bytes);
   };
   auto info = rdb::read_file(file, key, progress, follows);
-  if (!has_database.ok()) return Error{has_database.error()};
+  RETURN_IF_ERROR(has_database);
   if (!info.ok()) return info;
   for (const std::string& module : info->skipped_modules) {
     log::warning("save",
@@ -263,7 +262,7 @@ Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const Dum
   server.saving.keys_loaded.store(info->keys - tally.expired);
   if (how.origin != nullptr && tally.keeps_all) *how.origin = info->origin;
   for (const std::unique_ptr<SideData>& kind : server.side_data) {
-    if (Status loaded = kind->load(*info, how.replaces); !loaded.ok()) return Error{loaded.error()};
+    RETURN_IF_ERROR(kind->load(*info, how.replaces));
   }
   return info;
 }
@@ -285,7 +284,7 @@ Result<uint64_t> load_dump(Server& server, const std::string& path, const DumpLo
 Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadOptions& how) {
   server.saving.loading_bytes.store(file.all().size());
   auto info = load_bytes(server, file, how, rdb::Follows::kNothing);
-  if (!info.ok()) return Error{info.error()};
+  RETURN_IF_ERROR(info);
   return info->keys;
 }
 
@@ -302,7 +301,7 @@ Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool
            (rdb::load(in, file_key.type, server.options.current(), loaded) || loaded.empty);
   };
   auto info = rdb::read_file(file, key);
-  if (!has_database.ok()) return has_database;
+  RETURN_IF_ERROR(has_database);
   return info.ok() ? check_database(info->origin.db, databases) : Error{info.error()};
 }
 

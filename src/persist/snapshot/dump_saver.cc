@@ -228,7 +228,7 @@ Result<std::unique_ptr<rdb::FileWriter>> DumpSaver::create_bgsave_file() {
 
 Status DumpSaver::write_bgsave(bool* has_met_reserve) {
   auto file = create_bgsave_file();
-  if (!file.ok()) return Error{file.error()};
+  RETURN_IF_ERROR(file);
   (*file)->keep_free(reserve_);
   (*file)->note_waits_in(writer_.disk_wait());
   const auto goes_on = [this]() -> Status {
@@ -240,7 +240,7 @@ Status DumpSaver::write_bgsave(bool* has_met_reserve) {
   writer_.end();  // No writer waits while the file is synced, renamed or deleted.
   if (written.ok()) written = (*file)->finish();
   *has_met_reserve = (*file)->has_met_reserve();
-  if (!written.ok()) return written;
+  RETURN_IF_ERROR(written);
   drop_cached_pages(path_);  // Otherwise replace() would free them all in one system call.
   const MutexLock lock(replacing_);
   if (cancelled_.load()) return Error{"cancelled"};
@@ -354,7 +354,7 @@ Status DumpSaver::write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapsho
                                       const SyncSnapshot::Request& order,
                                       const std::string& directory, const rdb::FileForm& form) {
   auto file = create_sync_file(directory, form);
-  if (!file.ok()) return Error{file.error()};
+  RETURN_IF_ERROR(file);
   rdb::FileWriter& writer = **file;
   writer.note_waits_in(writer_.disk_wait());
   const auto grow = [&]() -> Status {
@@ -366,7 +366,7 @@ Status DumpSaver::write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapsho
   if (order.with_functions) writer_.write_side_data(writer);
   Status written = order.with_keys ? writer_.write_keys(writer, grow) : Ok{};
   writer_.end();  // No writer waits while trailing_fields does, or while the file is deleted.
-  if (!written.ok()) return written;
+  RETURN_IF_ERROR(written);
   if (order.trailing_fields) {
     for (const auto& [name, text] : order.trailing_fields()) writer.add_aux_field(name, text);
   }

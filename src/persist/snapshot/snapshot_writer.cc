@@ -102,7 +102,7 @@ Status SnapshotWriter::write_keys(rdb::FileWriter& file, const std::function<Sta
   ColdKeyWriter cold(file, form_, std::bind_front(&SnapshotWriter::leave_out, this));
   Target to{file, goes_on, cold};
   for (size_t i = 0; i < snapshots_.size(); i++) {
-    if (Status written = write_shard(i, to); !written.ok()) return written;
+    RETURN_IF_ERROR(write_shard(i, to));
   }
   Status flushed = cold.flush();
   if (is_abandoned()) return Error{kSnapshotAbandoned};  // the remaining shards have looked empty
@@ -112,18 +112,18 @@ Status SnapshotWriter::write_keys(rdb::FileWriter& file, const std::function<Sta
 Status SnapshotWriter::write_shard(size_t index, Target& to) {
   rdb::KeyRecords records(form_);
   for (bool more = true; more;) {
-    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
+    RETURN_IF_ERROR(to.goes_on());
     const uint64_t keys_before = to.file.keys();
-    if (Status written = write_put_aside(to); !written.ok()) return written;
+    RETURN_IF_ERROR(write_put_aside(to));
     int db = 0;
     ColdKeys cold;
     with_shard(server_, index, [&] {
       more = snapshots_[index].walk(kWalkSliceUs, &db, &records);
       cold = snapshots_[index].take_cold();
     });
-    if (Status written = write_records(index, db, records, to); !written.ok()) return written;
-    if (Status written = write_cold(cold, to); !written.ok()) return written;
-    if (Status wanted = delay(keys_before, to); !wanted.ok()) return wanted;
+    RETURN_IF_ERROR(write_records(index, db, records, to));
+    RETURN_IF_ERROR(write_cold(cold, to));
+    RETURN_IF_ERROR(delay(keys_before, to));
   }
   end_shard(index);
   return Ok{};
@@ -131,9 +131,9 @@ Status SnapshotWriter::write_shard(size_t index, Target& to) {
 
 // This ends even if clients go on writing, since each key is put aside at most once.
 Status SnapshotWriter::write_put_aside(Target& to) {
-  if (Status written = write_kept_stubs(to); !written.ok()) return written;
+  RETURN_IF_ERROR(write_kept_stubs(to));
   while (server_.saving.buffers.values.load() >= kPutAsideFirstBytes) {
-    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
+    RETURN_IF_ERROR(to.goes_on());
     const size_t index = next_put_aside_;
     rdb::KeyRecords records(form_);
     int db = 0;
@@ -144,8 +144,8 @@ Status SnapshotWriter::write_put_aside(Target& to) {
       cold = snapshots_[index].take_cold();
     });
     if (!has_taken) next_put_aside_ = (index + 1) % snapshots_.size();
-    if (Status written = write_records(index, db, records, to); !written.ok()) return written;
-    if (Status written = write_cold(cold, to); !written.ok()) return written;
+    RETURN_IF_ERROR(write_records(index, db, records, to));
+    RETURN_IF_ERROR(write_cold(cold, to));
   }
   return Ok{};
 }
@@ -154,13 +154,13 @@ Status SnapshotWriter::write_put_aside(Target& to) {
 Status SnapshotWriter::write_records(size_t index, int db, rdb::KeyRecords& records, Target& to) {
   while (true) {
     yield_core();  // for the commands that have waited for the shard
-    if (Status written = to.file.add(db, records); !written.ok()) return written;
+    RETURN_IF_ERROR(to.file.add(db, records));
     const bool is_cut = records.is_cut();
     records.clear();
     resume_writers();
     yield_core();
     if (!is_cut) return Ok{};
-    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
+    RETURN_IF_ERROR(to.goes_on());
     with_shard(server_, index, [&] {
       if (!is_abandoned()) ASSERT(snapshots_[index].take_put_aside(kWalkSliceUs, &db, &records));
     });
@@ -170,8 +170,8 @@ Status SnapshotWriter::write_records(size_t index, int db, rdb::KeyRecords& reco
 
 Status SnapshotWriter::write_cold(ColdKeys& keys, Target& to) {
   while (!keys.empty()) {
-    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
-    if (Status written = to.cold.take_some(keys); !written.ok()) return written;
+    RETURN_IF_ERROR(to.goes_on());
+    RETURN_IF_ERROR(to.cold.take_some(keys));
   }
   return delay_.load() == 0 ? Ok{} : to.cold.flush();  // delay() counts the keys in the file
 }
@@ -209,12 +209,12 @@ Status SnapshotWriter::delay(uint64_t keys_before, Target& to) {
   constexpr int64_t kStepUs = 10'000;
   const int64_t began_us = monotonic_clock_us();
   while (const int64_t asked = delay_.load()) {
-    if (Status written = write_put_aside(to); !written.ok()) return written;
+    RETURN_IF_ERROR(write_put_aside(to));
     const auto count = static_cast<int64_t>(to.file.keys() - keys_before);
     const int64_t all_us = asked > 0 ? count * asked : count / -asked;
     const int64_t left_us = began_us + all_us - monotonic_clock_us();
     if (left_us <= 0) break;
-    if (Status wanted = to.goes_on(); !wanted.ok()) return wanted;
+    RETURN_IF_ERROR(to.goes_on());
     std::this_thread::sleep_for(std::chrono::microseconds(std::min(left_us, kStepUs)));
   }
   return Ok{};

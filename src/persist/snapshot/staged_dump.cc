@@ -37,8 +37,7 @@ Status sync_staged(int file) { return fsync(file) == 0 ? Status(Ok{}) : Error{st
 Status copy_and_sync(int from, int to, DiskReserve reserve) {
   constexpr size_t kPieceBytes = 512 << 10;
   for (off_t at = 0;;) {
-    if (Status room = reserve.admit(to, static_cast<uint64_t>(at), kPieceBytes); !room.ok())
-      return room;
+    RETURN_IF_ERROR(reserve.admit(to, static_cast<uint64_t>(at), kPieceBytes));
     const ssize_t copied = sendfile(to, from, &at, kPieceBytes);
     if (copied == 0) return sync_staged(to);
     if (copied < 0 && errno != EINTR) return Error{strerror(errno)};

@@ -55,7 +55,7 @@ Result<size_t> IncomingSnapshot::add(Bytes bytes) {
     return Error{"its snapshot needs more than " + to_text(bytes_max_ >> 20) +
                  " MB of memory: make `dir` writable"};
   }
-  if (Status written = write(bytes); !written.ok()) return Error{written.error()};
+  RETURN_IF_ERROR(write(bytes));
   received_ += static_cast<int64_t>(bytes.size());
   if (mark_.empty()) {
     whole_ = received_ == size_;

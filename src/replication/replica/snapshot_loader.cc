@@ -154,13 +154,13 @@ void SnapshotLoader::drop_all() {
 Status SnapshotLoader::load_keys(int file) {
   const int64_t began_ms = monotonic_clock_ms();
   auto bytes = FileBytes::take(dup(file));
-  if (!bytes.ok()) return Error{bytes.error()};
+  RETURN_IF_ERROR(bytes);
   rdb::Origin origin;
   auto keys = load_dump(server_, **bytes,
                         {.progress = [&](size_t read) { server_.saving.loaded_bytes.store(read); },
                          .goes_on = [&] { return !stops_.load(); },
                          .origin = &origin});
-  if (!keys.ok()) return Error{keys.error()};
+  RETURN_IF_ERROR(keys);
   // A master that is itself a replica continues its stream without a SELECT.
   checkpoint_.db = static_cast<uint16_t>(std::max(origin.db, 0));
   log::info("replication", "loaded the master's snapshot keys=%llu ms=%lld",

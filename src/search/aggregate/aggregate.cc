@@ -100,8 +100,7 @@ Result<AggregateRequest> parse_recipe(Recipe recipe, const Definition& definitio
   aggregation::read_aggregate(reader, *plan, request);
   if (!reader.ok()) return reader.error();
   pipeline.names_only = request.recipe.names_only && !pipeline.has_groups();
-  if (const Status bound = bind_pipeline(pipeline, definition, selection); !bound)
-    return Error{bound.error()};
+  RETURN_IF_ERROR(bind_pipeline(pipeline, definition, selection));
   if (!pipeline.steps.empty()) aggregation::narrow(selection, pipeline.steps[0], definition);
   return request;
 }

@@ -44,10 +44,9 @@ class HybridParser {
     if (selection.options.dialect < 2) args_.fail("FT.HYBRID needs DIALECT 2 or higher");
     complete_pipeline();
     if (!args_.ok()) return args_.error();
-    if (const Status bound = bind_pipeline(plan_.pipeline, definition_, selection); !bound)
-      return Error{bound.error()};
+    RETURN_IF_ERROR(bind_pipeline(plan_.pipeline, definition_, selection));
     selection.limit = window_ > kRowsMax ? Selection::kAll : window_;
-    if (const Status made = make_vector_selection(); !made) return Error{made.error()};
+    RETURN_IF_ERROR(make_vector_selection());
     return HybridRequest{options_, std::make_shared<const Plan>(std::move(plan_))};
   }
 

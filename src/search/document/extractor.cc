@@ -239,10 +239,10 @@ Result<Extractor> Extractor::make(const Definition& definition) {
   auto plan = std::make_shared<Plan>(definition);
   if (!definition.filter.empty()) {
     Result<Expression> filter = Expression::parse(definition.filter);
-    if (!filter) return Error{filter.error()};
+    RETURN_IF_ERROR(filter);
     plan->set_filter(*filter);
   }
-  if (const Status paths = plan->locators.status(); !paths) return Error{paths.error()};
+  RETURN_IF_ERROR(plan->locators.status());
   return Extractor(std::move(plan));
 }
 

@@ -23,7 +23,7 @@ class FilterBudget final : public Budget {
 
 Result<Expression> Expression::parse(Bytes text) {
   Result<expressions::Program> program = expressions::compile(text);
-  if (!program) return Error{program.error()};
+  RETURN_IF_ERROR(program);
   Expression expression;
   expression.program_ = std::make_shared<const expressions::Program>(std::move(*program));
   return expression;

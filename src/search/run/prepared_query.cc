@@ -75,9 +75,9 @@ bool parse_ahead(Selection& selection, const Definition& definition, Budget& bud
 Result<PreparedQuery> prepare_query(const Selection& selection, const Definition& definition,
                                     Budget& budget) {
   Result<Scorer> scorer = scorer_named(selection.scorer);
-  if (!scorer) return Error{scorer.error()};
+  RETURN_IF_ERROR(scorer);
   Result<Query> parsed = query_of(selection, definition, budget);
-  if (!parsed) return Error{parsed.error()};
+  RETURN_IF_ERROR(parsed);
 
   PreparedQuery query{std::move(*parsed)};
   add_filters(selection, definition, query.root);

@@ -81,8 +81,7 @@ Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
     const Status leveled = level_catalogs(NodeRequest::Kind::kMerge);
     return Error{leveled.ok() ? kCatalogsDiffer : leveled.error()};
   }
-  if (const Status covered = masters_.check_coverage(*answers); !covered.ok())
-    return Error{covered.error()};
+  RETURN_IF_ERROR(masters_.check_coverage(*answers));
   return answers;
 }
 
@@ -114,7 +113,7 @@ Status ClusterCoordinator::level_catalogs(NodeRequest::Kind merge_kind) {
   NodeRequest compare{.kind = NodeRequest::Kind::kCompare};
   for (const auto& [hash, entry] : own) compare.hashes.push_back(hash);
   Result<Answers> answers = ask_whole(compare);
-  if (!answers.ok()) return Error{answers.error()};
+  RETURN_IF_ERROR(answers);
 
   EntriesByHash all = own;
   for (NodeAnswer& answer : *answers) {
@@ -129,7 +128,7 @@ Status ClusterCoordinator::level_catalogs(NodeRequest::Kind merge_kind) {
     if (!own.contains(each.first)) to_myself.entries.push_back(each.second);
   }
   if (!to_masters.entries.empty()) answers = ask_whole(to_masters);
-  if (!answers.ok()) return Error{answers.error()};
+  RETURN_IF_ERROR(answers);
   if (to_myself.entries.empty() || merge_entries(task_, to_myself)) return Ok{};
   return Error{kCatalogsDiffer};
 }

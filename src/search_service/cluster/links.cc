@@ -77,7 +77,7 @@ void Links::stop() {
 
 Status Links::send(std::shared_ptr<Exchange> exchange, std::vector<NodeRoute> routes) {
   const MutexLock lock(start_mutex_);
-  if (Status started = start(); !started.ok()) return started;
+  RETURN_IF_ERROR(start());
   post_call([this, exchange = std::move(exchange), routes = std::move(routes)] {
     for (const NodeRoute& route : routes) peer_of(route).waiting.push_back(exchange);
   });
@@ -89,7 +89,7 @@ Status Links::start() {
   if (thread_.joinable()) return Ok{};
   if (loop_ == nullptr) loop_ = std::make_unique<Loop>(static_cast<Loop::Hooks&>(*this));
   Result<Thread> started = start_thread(thread_name_, [this] { loop_->run(); });
-  if (!started.ok()) return Error{started.error()};
+  RETURN_IF_ERROR(started);
   thread_ = std::move(*started);
   return Ok{};
 }

@@ -36,7 +36,7 @@ bool starts_with_any(Bytes text, std::initializer_list<Bytes> prefixes) {
 Result<Masters::Answers> Masters::ask(NodeRequest& request) {
   constexpr int64_t kCatalogMs = 30'000;  // a command that changes the catalog has no timeout
   const search::StageTimer timer(task_.profiler, search::stages::kNetwork);
-  if (Status chosen = choose_nodes(); !chosen.ok()) return Error{chosen.error()};
+  RETURN_IF_ERROR(choose_nodes());
   if (is_profiled(request)) {
     task_.profiler->shards.clear();
     for (const NodeView* node : asked_) task_.profiler->shards.push_back({node->id});
@@ -54,7 +54,7 @@ Result<Masters::Answers> Masters::ask(NodeRequest& request) {
 
   const Status came = await(*exchange, request.is_about_index() ? INT64_MAX : now_ms + kCatalogMs);
   Exchange::Responses responses = exchange->end();
-  if (!came.ok()) return Error{came.error()};
+  RETURN_IF_ERROR(came);
   for (size_t i = 0; i < asked_.size(); i++) {
     const auto taken = responses.extract(asked_[i]->id);
     if (taken.empty()) continue;  // it is this node, or another one has failed first

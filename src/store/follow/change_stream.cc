@@ -33,7 +33,7 @@ Status ChangeStream::open(int64_t timeout_ms) {
   ASSERT(!is_open());
   Result<std::string> login = program_.login();
   Result<int> connected = login.ok() ? program_.connect() : Error{login.error()};
-  if (!connected.ok()) return Error{connected.error()};
+  RETURN_IF_ERROR(connected);
   socket_ = *connected;
   timeout_ms = std::max(timeout_ms, kDriverLeastMs);
   begins_by_ms_ = monotonic_clock_ms() + 2 * timeout_ms;

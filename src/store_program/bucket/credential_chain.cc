@@ -32,7 +32,7 @@ Result<std::string> read_token(const std::string& path) {
 
 Result<std::string> fetch_text(WebClient& web, const WebRequest& request) {
   Result<WebResponse> response = web.send(request);
-  if (!response) return Error{response.error()};
+  RETURN_IF_ERROR(response);
   if (!response->is_success()) return Error{response->summary()};
   return std::string(without_space_around(response->body));
 }
@@ -47,7 +47,7 @@ Result<Credentials> file_credentials(const std::string& path) {
 Result<Credentials> web_identity_credentials(WebClient& web, const std::string& token_file,
                                              const std::string& region) {
   Result<std::string> token = read_token(token_file);
-  if (!token) return Error{token.error()};
+  RETURN_IF_ERROR(token);
   const std::string role = variable_or({"AWS_ROLE_ARN"});
   if (role.empty()) return Error{"AWS_ROLE_ARN is not set"};
   const std::string form =
@@ -70,7 +70,7 @@ Result<Credentials> container_credentials(WebClient& web, const std::string& url
   const std::string file = variable_or({"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"});
   Result<std::string> token =
       file.empty() ? variable_or({"AWS_CONTAINER_AUTHORIZATION_TOKEN"}) : read_token(file);
-  if (!token) return Error{token.error()};
+  RETURN_IF_ERROR(token);
   if (!fits_header(*token)) return Error{"the authorization token must be one line of ASCII"};
   WebRequest request{.url = url, .is_local = true};
   if (!token->empty()) request.headers["authorization"] = *token;
@@ -88,7 +88,7 @@ Result<Credentials> instance_credentials(WebClient& web) {
                        .headers = {{"x-aws-ec2-metadata-token-ttl-seconds", "300"}},
                        .body = "",
                        .is_local = true});
-  if (!token) return Error{token.error()};
+  RETURN_IF_ERROR(token);
   if (!fits_header(*token)) return Error{"the reply is not a token"};
   WebRequest request{.url = host + "/latest/meta-data/iam/security-credentials/",
                      .headers = {{"x-aws-ec2-metadata-token", *token}},

@@ -44,7 +44,7 @@ Status for_each_entry(const std::string& path,
       if (errno == ENOENT) continue;
       return path_error(path);
     }
-    if (Status taken = take(name, about); !taken) return taken;
+    RETURN_IF_ERROR(take(name, about));
   }
 }
 
@@ -61,7 +61,7 @@ class DirectoryBackend final : public Backend {
   explicit DirectoryBackend(std::string root) : root_(std::move(root)) {}
 
   Status put(const std::string& name, Bytes content) override {
-    if (Status found = had_root_ ? find_root() : make_root(); !found) return found;
+    RETURN_IF_ERROR(had_root_ ? find_root() : make_root());
     had_root_ = true;
     remove_stale_temporaries();
     const std::string temporary = path_of(kTemporaryPrefix + random_hex(16));
@@ -82,19 +82,19 @@ class DirectoryBackend final : public Backend {
     const int error = read_whole_file(path_of(name), kBucketObjectBytesMax, content);
     if (error == 0) return std::optional(std::move(content));
     if (error != ENOENT) return path_error(root_, error);
-    if (const Status found = find_root(); !found) return Error{found.error()};
+    RETURN_IF_ERROR(find_root());
     return std::optional<std::string>();
   }
 
   // The root may come or go at any time, so it is checked before and after each directory.
   Status list(const std::string& directory, const Visit& visit) override {
-    if (Status found = find_root(); !found) return found;
+    RETURN_IF_ERROR(find_root());
     const auto take = [&](const std::string& entry, const struct stat& about) -> Status {
       if (S_ISDIR(about.st_mode)) return list(directory + entry + "/", visit);
       if (S_ISREG(about.st_mode)) visit(directory + entry, static_cast<uint64_t>(about.st_size));
       return Ok{};
     };
-    if (Status listed = for_each_entry(path_of(directory), take); !listed) return listed;
+    RETURN_IF_ERROR(for_each_entry(path_of(directory), take));
     return find_root();
   }
 

@@ -39,7 +39,7 @@ Result<S3Location> locate_bucket(const BucketSettings& settings) {
   if (!is_word_with(region, "-_"))
     return Error{"archive-region or AWS_REGION must be like eu-west-1"};
   Result<std::string> url = url_of_bucket(settings, name, region);
-  if (!url) return Error{url.error()};
+  RETURN_IF_ERROR(url);
   return S3Location{*url, (path + "/").substr(name.size() + 1), region};
 }
 

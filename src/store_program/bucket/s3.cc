@@ -106,7 +106,7 @@ class S3Backend final : public Backend {
     std::string token, earlier_token;  // Brent's method finds a cycle of any length with these two
     for (unsigned number = 1; number <= kListingPagesMax; number++) {
       Result<ListingPage> page = fetch_page(prefix, token);
-      if (!page) return Error{page.error()};
+      RETURN_IF_ERROR(page);
       const std::string& next = page->next_token;
       if (!next.empty() && (next == token || next == earlier_token))
         return error_at_bucket("the listing repeats a continuation token");
@@ -143,14 +143,14 @@ class S3Backend final : public Backend {
       page = parse_listing(response.body);
       return page ? Status(Ok{}) : Error{page.error()};
     };
-    if (const Status got = success_of(send(request)); !got) return Error{got.error()};
+    RETURN_IF_ERROR(success_of(send(request)));
     return page;
   }
 
   // Credentials may be replaced before their time. A refused request gets one try with new ones.
   Result<WebResponse> send(const WebRequest& request) {
     Result<Credentials> credentials = chain_.current();
-    if (!credentials) return Error{credentials.error()};
+    RETURN_IF_ERROR(credentials);
     Result<WebResponse> response = send_signed(request, *credentials);
     if (!response || !refuses_credentials(*response)) return response;
     chain_.renew_early();
@@ -168,7 +168,7 @@ class S3Backend final : public Backend {
   }
 
   Status success_of(Result<WebResponse> response) const {
-    if (!response) return Error{response.error()};
+    RETURN_IF_ERROR(response);
     if (response->is_success()) return Ok{};
     const std::string advice = advice_for(*response, location_.region);
     return error_at_bucket(response->summary() + (advice.empty() ? "" : ": ") + advice);
@@ -188,7 +188,7 @@ class S3Backend final : public Backend {
 Result<std::unique_ptr<Backend>> open_s3(const BucketSettings& settings,
                                          const Heartbeat& heartbeat) {
   Result<S3Location> location = locate_bucket(settings);
-  if (!location) return Error{location.error()};
+  RETURN_IF_ERROR(location);
   return {std::make_unique<S3Backend>(settings, std::move(*location), heartbeat)};
 }
 

@@ -93,7 +93,7 @@ class Subscription {
     const MutexLock lock(shared_streams_mutex);
     is_first_ = !open_streams.contains(address);
     if (is_first_) {
-      if (Status started = start_stream(address, loop); !started) return started;
+      RETURN_IF_ERROR(start_stream(address, loop));
     }
     stream_ = open_streams[address];
     stream_->add(feed_);
@@ -134,7 +134,7 @@ class Subscription {
     Result<Thread> thread = start_thread("stream", [stream, loop, settings = feed_->settings()] {
       stream->end(loop(settings, *stream));
     });
-    if (!thread) return Error{thread.error()};
+    RETURN_IF_ERROR(thread);
     thread->detach();
     open_streams[address] = stream;
     return Ok{};

@@ -239,13 +239,11 @@ Status check_named_columns(const Settings& settings, const std::vector<Column>& 
 }
 
 Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Column>& columns) {
-  if (const Status named = check_named_columns(settings, columns); !named)
-    return Error{named.error()};
+  RETURN_IF_ERROR(check_named_columns(settings, columns));
   Result<std::vector<std::string>> key = key_names(settings, columns);
-  if (!key) return Error{key.error()};
+  RETURN_IF_ERROR(key);
   SqlTable table = choose_columns(settings, *key, columns);
-  if (const Status chosen = check_chosen_columns(settings, table); !chosen)
-    return Error{chosen.error()};
+  RETURN_IF_ERROR(check_chosen_columns(settings, table));
   add_load(settings, table);
   if (!settings.table.empty()) add_pages(settings, table);
   if (settings.is_read_only) return table;

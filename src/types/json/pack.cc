@@ -119,7 +119,7 @@ Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackOptions& h
   if (error == simdjson::MEMALLOC || error == simdjson::CAPACITY) return Error{kTooLarge};
   if (error != simdjson::SUCCESS) {
     Result<std::string> mended = check_text(text, how.depth_max);
-    if (!mended.ok()) return Error{mended.error()};
+    RETURN_IF_ERROR(mended);
     error = parser.parse(mended->data(), mended->size()).get(root);
     if (error != simdjson::SUCCESS) return Error{simdjson::error_message(error)};
   }

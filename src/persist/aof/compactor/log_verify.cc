@@ -85,9 +85,9 @@ class LocationCheck {
 
   Status check_file(FileName name, const Inventory::File& file) {
     auto bytes = FileBytes::read(files_.directory + "/" + file_name(name.number, name.kind));
-    if (!bytes.ok()) return Error{bytes.error()};
+    RETURN_IF_ERROR(bytes);
     auto header = decode_file_header((*bytes)->bytes().substr(0, FileHeader::kBytes));
-    if (!header.ok()) return Error{header.error()};
+    RETURN_IF_ERROR(header);
     if (name.kind == FileHeader::Kind::kLog) name.number = file.serial;
     std::map<uint32_t, uint64_t> found;  // whole records, by shard
     FrameReader reader(*header, (*bytes)->bytes());
@@ -100,8 +100,7 @@ class LocationCheck {
         const auto shard =
             static_cast<uint32_t>(server_.shards.index_of(key_position(record.key_name())));
         const auto node = entries_.extract({name, shard, found[shard]++});
-        if (Status same = node ? compare(record, frame, *node.mapped()) : Ok{}; !same.ok())
-          return same;
+        RETURN_IF_ERROR(node ? compare(record, frame, *node.mapped()) : Ok{});
       }
     }
     if (!reader.problem().empty()) return Error{std::string(reader.problem())};
@@ -120,7 +119,7 @@ class LocationCheck {
     Replay replay(*empty_);
     replay.set_ignores_expiry((frame.header.flags & FrameHeader::kBeforeAllExpiry) != 0);
     record.db = 0;
-    if (Status applied = replay.apply(record, frame.header.now_ms); !applied.ok()) return applied;
+    RETURN_IF_ERROR(replay.apply(record, frame.header.now_ms));
     const IgnoreExpiry still(scratch);
     const Found made = scratch.peek(0, key);
     const bool is_same =

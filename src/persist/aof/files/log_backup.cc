@@ -38,14 +38,14 @@ void remove_directory(const std::string& path) {
 
 Status link_files(const LogDirectory& directory, std::span<const FileName> files,
                   const NewestFile& newest, const std::string& to, bool is_marked) {
-  if (Status made = make_directory(to); !made.ok()) return made;
+  RETURN_IF_ERROR(make_directory(to));
   for (const FileName& file : files) {
     const std::string name = "/" + file_name(file.number, file.kind);
     if (link((directory.path() + name).c_str(), (to + name).c_str()) != 0)
       return failed("link", to + name, errno);
   }
   if (const int error = write_newest(to, newest); error != 0) return failed("write", to, error);
-  if (Status marked = is_marked ? add_snapshot_mark(to) : Ok{}; !marked.ok()) return marked;
+  RETURN_IF_ERROR(is_marked ? add_snapshot_mark(to) : Ok{});
   return sync(to);
 }
 
@@ -58,7 +58,7 @@ Status link_backup(const LogDirectory& directory, std::span<const FileName> file
   struct stat file_stat {};
   if (lstat(path.c_str(), &file_stat) == 0) return Error{"there is already a backup " + path};
   if (stat(backups.c_str(), &file_stat) != 0) {
-    if (Status made = make_directory(backups); !made.ok()) return made;
+    RETURN_IF_ERROR(make_directory(backups));
   }
   if (const int error = sync_parent(backups); error != 0)
     return failed("sync the folder of", backups, error);

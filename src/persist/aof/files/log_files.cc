@@ -94,7 +94,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
   if (directory < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
   if (directory < 0) return file_error(path, "cannot open the folder of the data log");
   std::unique_ptr<LogDirectory> opened(new LogDirectory(path, directory));
-  if (Status locked = opened->lock(); !locked.ok()) return Error{locked.error()};
+  RETURN_IF_ERROR(opened->lock());
   errno =
       sync_parent(path);  // always: an earlier start may have made the directory, and ended then
   if (errno != 0) return file_error(parent_of(path), "cannot sync this folder");
@@ -135,9 +135,9 @@ Result<std::map<uint32_t, uint64_t>> LogDirectory::sizes(FileHeader::Kind kind) 
 
 Result<uint32_t> LogDirectory::next_number() const {
   auto newest = read_newest(path_);
-  if (!newest.ok()) return Error{newest.error()};
+  RETURN_IF_ERROR(newest);
   auto sizes = this->sizes();
-  if (!sizes.ok()) return Error{sizes.error()};
+  RETURN_IF_ERROR(sizes);
   return std::max(newest->number, sizes->empty() ? 0 : sizes->rbegin()->first) + 1;
 }
 

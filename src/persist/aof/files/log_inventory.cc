@@ -9,7 +9,7 @@ Result<Inventory> Inventory::of(const LogDirectory& directory) {
   inventory.directory = directory.path();
   for (const FileHeader::Kind kind : {FileHeader::Kind::kLog, FileHeader::Kind::kKept}) {
     auto sizes = directory.sizes(kind);
-    if (!sizes.ok()) return Error{sizes.error()};
+    RETURN_IF_ERROR(sizes);
     for (const auto& [number, bytes] : *sizes)
       inventory.add({kind, number}, {bytes, kind == FileHeader::Kind::kLog ? number : 0});
   }

@@ -139,7 +139,7 @@ CompactionEnd compaction_in(const FileFrame& frame) {
 Result<std::unique_ptr<LogReader>> LogReader::open(const std::string& directory,
                                                    const ReadOptions& how) {
   auto newest = read_newest(directory);  // before the files: a server may write on meanwhile
-  if (!newest.ok()) return Error{newest.error()};
+  RETURN_IF_ERROR(newest);
   std::vector<uint32_t> numbers;
   if (const int error = numbers_in(directory, &numbers); error != 0 && error != ENOENT)
     return Error{"cannot read the folder " + directory + ": " + strerror(error)};
@@ -147,11 +147,11 @@ Result<std::unique_ptr<LogReader>> LogReader::open(const std::string& directory,
   std::vector<StoredFile> there;
   for (const uint32_t number : numbers) {
     auto file = look_at(reader->path_of(number), number);
-    if (!file.ok()) return Error{file.error()};
+    RETURN_IF_ERROR(file);
     there.push_back(std::move(*file));
   }
-  if (Status added = reader->add_provisional(&there); !added.ok()) return Error{added.error()};
-  if (Status chosen = reader->choose(std::move(there)); !chosen.ok()) return Error{chosen.error()};
+  RETURN_IF_ERROR(reader->add_provisional(&there));
+  RETURN_IF_ERROR(reader->choose(std::move(there)));
   return reader;
 }
 
@@ -170,7 +170,7 @@ Status LogReader::add_provisional(std::vector<StoredFile>* there) {
     if (access(path.c_str(), F_OK) != 0) break;
     auto next = look_at(path, last.number + 1);
     if (!next.ok() && access(path.c_str(), F_OK) != 0) break;
-    if (!next.ok()) return Error{next.error()};
+    RETURN_IF_ERROR(next);
     auto bytes = FileBytes::read(path_of(last.number));
     if (!bytes.ok()) return Error{path_of(last.number) + ": " + bytes.error()};
     if (!follows_without_gap(*next, last.header, (*bytes)->bytes())) {
@@ -243,7 +243,7 @@ Status LogReader::check_newest(const std::vector<StoredFile>& there) {
 }
 
 Status LogReader::choose(std::vector<StoredFile> there) {
-  if (Status checked = check_newest(there); !checked.ok()) return checked;
+  RETURN_IF_ERROR(check_newest(there));
   for (;;) {
     drop_unbegun(&there);
     if (there.empty()) {
@@ -257,14 +257,14 @@ Status LogReader::choose(std::vector<StoredFile> there) {
     log_id_ = header.log_id;
     from_ = header.from;
     marks_ = header.marks;
-    if (Status found = find_newest_compaction(there, newest); !found.ok()) return found;
+    RETURN_IF_ERROR(find_newest_compaction(there, newest));
     const bool never_held_all =
         from_ == 0 && std::ranges::any_of(there, [&](const StoredFile& file) {
           return file.header.log_id == log_id_ && file.number > newest_.number &&
                  (file.header.flags & FileHeader::kBesideData) != 0;
         });
     if (!never_held_all) {
-      if (Status read = read_marks(there); !read.ok()) return read;
+      RETURN_IF_ERROR(read_marks(there));
       return choose_from(std::move(there));
     }
     leave_out_newest_log(&there);
@@ -326,7 +326,7 @@ Status LogReader::choose_from(std::vector<StoredFile> there) {
       continue;
     }
     if (!cut_) {
-      if (Status checked = check_place(&file); !checked.ok()) return checked;
+      RETURN_IF_ERROR(check_place(&file));
     }
     if (cut_) {
       left_out_.push_back(file.number);
@@ -376,8 +376,7 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next() {
   auto bytes = FileBytes::read(path_of(file.number));
   if (!bytes.ok()) return Error{path_of(file.number) + ": " + bytes.error()};
   checked->bytes = std::move(*bytes);
-  if (Status read = read_frames(file, may_be_torn, checked.get()); !read.ok())
-    return Error{read.error()};
+  RETURN_IF_ERROR(read_frames(file, may_be_torn, checked.get()));
   checked->after_gap = skipped_;
   has_lost_ |= skipped_ || (torn_ && next_ != files_.size());
   follow_checkpoints(*checked);
@@ -402,11 +401,10 @@ Status LogReader::read_frames(const StoredFile& file, bool may_be_torn, CheckedF
       return seen;
     }
     if (may_be_torn && reader.offset() >= known && !reader.was_durable()) {
-      if (Status torn = note_torn_end(file, reader.problem()); !torn.ok()) return torn;
+      RETURN_IF_ERROR(note_torn_end(file, reader.problem()));
       break;
     }
-    if (Status seen = damaged(file.number, reader.offset(), reader.problem()); !seen.ok())
-      return seen;
+    RETURN_IF_ERROR(damaged(file.number, reader.offset(), reader.problem()));
     if (cut_) break;
     if (!reader.skip()) return Ok{};
   }

@@ -130,7 +130,7 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next_older() {
   checked->kind = older.kind;
   checked->path = directory_ + "/" + file_name(older.number, older.kind);
   checked->marks = &older.marks;
-  if (Status read = read_older(checked.get()); !read.ok()) return Error{read.error()};
+  RETURN_IF_ERROR(read_older(checked.get()));
   if (checked->bytes == nullptr) return std::shared_ptr<const CheckedFile>();
   return std::shared_ptr<const CheckedFile>(std::move(checked));
 }
@@ -149,8 +149,7 @@ Status LogReader::read_older(CheckedFile* checked) {
   for (;;) {
     for (FileFrame frame; reader.next(&frame);) checked->frames.push_back(frame);
     if (reader.problem().empty()) return Ok{};
-    Status seen = older_damaged(checked->path, reader.offset(), reader.problem());
-    if (!seen.ok()) return seen;
+    RETURN_IF_ERROR(older_damaged(checked->path, reader.offset(), reader.problem()));
     checked->gaps.push_back(checked->frames.size());
     if (!reader.skip()) return Ok{};
   }

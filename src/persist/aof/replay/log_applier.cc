@@ -92,7 +92,7 @@ Status LogApplier::apply(const SortedFile& sorted) {
   for (const SortedFile::Section& section : sorted.sections()) {
     Status applied = apply_keyed(file, sorted.records(section, first_, shards_.size()));
     if (applied.ok()) applied = end_section(file, section);
-    if (!applied.ok()) return applied;
+    RETURN_IF_ERROR(applied);
   }
   end_file(file);
   return Ok{};
@@ -110,7 +110,7 @@ Status LogApplier::apply_keyed(const CheckedFile& file,
     }
     take(file, records[i]);
     if (batch_size_ < kBatch) continue;
-    if (Status applied = apply_batch(file); !applied.ok()) return applied;
+    RETURN_IF_ERROR(apply_batch(file));
   }
   return Ok{};
 }
@@ -147,7 +147,7 @@ LogApplier::Item& LogApplier::add_to_batch(const FileFrame& frame, const char* r
 
 Status LogApplier::end_section(const CheckedFile& file, const SortedFile::Section& section) {
   if (section.record != nullptr) add_to_batch(*section.frame, section.record);
-  if (Status applied = apply_batch(file); !applied.ok()) return applied;
+  RETURN_IF_ERROR(apply_batch(file));
   if (section.problem == nullptr) return Ok{};
   return judge(file, *section.frame, Error{section.problem});
 }
@@ -176,7 +176,7 @@ Status LogApplier::apply_batch(const CheckedFile& file) {
   });
   if (server_.tier != nullptr) return apply_with_tier(file, batch);
   for (const Item& item : batch) {
-    if (Status applied = apply(file, item); !applied.ok()) return applied;
+    RETURN_IF_ERROR(apply(file, item));
   }
   return Ok{};
 }
@@ -190,7 +190,7 @@ Status LogApplier::apply_with_tier(const CheckedFile& file, std::span<const Item
   }
   ahead.load();
   for (const Item& item : batch) {
-    if (Status applied = apply(file, item); !applied.ok()) return applied;
+    RETURN_IF_ERROR(apply(file, item));
     if (item.home == nullptr || item.record.db >= item.home->databases()) continue;
     demote_if_forced(*item.home, item.record.db, item.key);
     server_.shards.of(item.key.position).publish_memory();
@@ -328,7 +328,7 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
   step.location = {};  // a location cannot name all pieces (A3)
   step.record.kind = Record::Kind::kValue;
   step.record.value = value.body();
-  if (Status stored = apply(file, step); !stored.ok()) return stored;
+  RETURN_IF_ERROR(apply(file, step));
   value.free_body();
 
   FileFrame frame = *item.frame;

@@ -64,8 +64,8 @@ Status name_provisional_files(const std::string& directory, const LogReader& rea
 // Leaves only what counts, in an order that can be broken off anywhere: the next start comes to the
 // same end.
 Status tidy(const std::string& directory, const LogReader& reader) {
-  if (Status named = name_provisional_files(directory, reader); !named.ok()) return named;
-  if (Status named = name_what_stays(directory, reader); !named.ok()) return named;
+  RETURN_IF_ERROR(name_provisional_files(directory, reader));
+  RETURN_IF_ERROR(name_what_stays(directory, reader));
   std::vector<uint32_t> left_out = reader.left_out();
   std::ranges::sort(left_out, std::greater());
   for (const uint32_t number : left_out) {
@@ -124,13 +124,13 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
   const int64_t began_ms = monotonic_clock_ms();
   while (!replay.has_failed()) {
     auto file = reader.next();
-    if (!file.ok()) return Error{file.error()};
+    RETURN_IF_ERROR(file);
     if (*file == nullptr) break;
     const size_t bytes = (*file)->bytes->bytes().size();
     replay.add(std::move(*file));
     server.saving.loaded_bytes.fetch_add(bytes);
   }
-  if (Status applied = replay.finish(); !applied.ok()) return applied;
+  RETURN_IF_ERROR(replay.finish());
   for (const std::string& note : reader.notes()) log::warning("aof", "%s", note.c_str());
   if (replay.failures() > 0) {
     log::warning("aof", "%llu records could not be applied, and are skipped",
@@ -149,9 +149,9 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
 Status for_files(LogReader& reader, const std::function<Status(const CheckedFile&)>& f) {
   for (;;) {
     auto file = reader.next();
-    if (!file.ok()) return Error{file.error()};
+    RETURN_IF_ERROR(file);
     if (*file == nullptr) return Ok{};
-    if (Status done = f(**file); !done.ok()) return done;
+    RETURN_IF_ERROR(f(**file));
   }
 }
 
@@ -176,7 +176,7 @@ std::optional<uint64_t> seed_of_log(const std::string& directory) {
 Result<LoadedLog> load_log(Server& server, const std::string& directory,
                            const LogLoadOptions& how) {
   auto opened = LogReader::open(directory, how.read);
-  if (!opened.ok()) return Error{opened.error()};
+  RETURN_IF_ERROR(opened);
   LogReader& reader = **opened;
   uint64_t bytes = reader.older_bytes();
   for (const StoredFile& file : reader.files()) bytes += file.bytes;
@@ -186,26 +186,25 @@ Result<LoadedLog> load_log(Server& server, const std::string& directory,
 
   const OptionsReadGuard reads(server.options);  // for the threads of `replay`, too
   LogReplay replay(server, reader, how.read.on_corruption == OnCorruption::kSkip);
-  if (Status done = apply_all(server, reader, replay); !done.ok()) return Error{done.error()};
-  if (Status done = tidy(directory, reader); !done.ok()) return Error{done.error()};
+  RETURN_IF_ERROR(apply_all(server, reader, replay));
+  RETURN_IF_ERROR(tidy(directory, reader));
   server.compression.end_loading();
   demote_loaded(server, server.shards.all());  // each thread could only demote its own values
   const LoadedLog begun = begun_after(reader, replay);
-  if (Status done = how.then ? how.then(begun) : Status(Ok{}); !done.ok())
-    return Error{done.error()};
+  RETURN_IF_ERROR(how.then ? how.then(begun) : Status(Ok{}));
   return begun;
 }
 
 Status reload_log(Server& server, const std::string& directory, const ReadOptions& how) {
   auto checked = LogReader::open(directory, how);
-  if (!checked.ok()) return Error{checked.error()};
+  RETURN_IF_ERROR(checked);
   if ((*checked)->files().empty()) return Error{"no data log in " + directory + " holds all keys"};
   Status sound = for_files(**checked, [](const CheckedFile&) { return Status(Ok{}); });
-  if (!sound.ok()) return sound;
+  RETURN_IF_ERROR(sound);
   for (const std::string& note : (*checked)->notes()) log::warning("aof", "%s", note.c_str());
 
   auto reader = LogReader::open(directory, how);
-  if (!reader.ok()) return Error{reader.error()};
+  RETURN_IF_ERROR(reader);
   if (server.replication.replication != nullptr) server.replication.replication->forget_history();
   ChangePermit permit;  // the caller tells the listeners of the whole load
   for (Shard* shard : server.shards) permit.add(shard->keyspace);

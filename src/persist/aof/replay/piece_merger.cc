@@ -71,7 +71,7 @@ Status PiecedValue::take_changes(const Apply& apply) {
   for (; !changes_.empty(); changes_.pop_front()) {
     for (Bytes rest = changes_.front().records; !rest.empty();) {
       ASSERT(read_record(&rest, &argv, &record));
-      if (Status applied = apply(record, changes_.front().frame); !applied.ok()) return applied;
+      RETURN_IF_ERROR(apply(record, changes_.front().frame));
     }
   }
   return Ok{};
@@ -88,7 +88,7 @@ Result<std::unique_ptr<PiecedValue>> PieceMerger::add(const Record& record, cons
   const bool is_open = open != open_.end() && open->second->copy() == piece.copy &&
                        open->second->is_of(record.db, record.key);
   if (is_open && piece.step == Step::kBytes) {
-    if (Status added = open->second->add(piece); !added.ok()) return Error{added.error()};
+    RETURN_IF_ERROR(open->second->add(piece));
   }
   std::unique_ptr<PiecedValue> closed;
   if (piece.step != Step::kClose || (!is_open && may_lack_opening)) return closed;

@@ -40,7 +40,7 @@ LogWriter::~LogWriter() { end(); }
 Status LogWriter::begin(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
                         bool has_damage) {
   auto files = Inventory::of(*directory);
-  if (!files.ok()) return Error{files.error()};
+  RETURN_IF_ERROR(files);
   files_ = std::move(*files);
   newest_serial_ = stream_.end_file(first.number);
   directory_ = std::move(directory);

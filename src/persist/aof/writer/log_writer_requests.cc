@@ -220,8 +220,8 @@ Status LogWriter::check_holds_all() const {
 // Begins a new file first. The backup shares the files that it links, so they may not grow any
 // more.
 Status LogWriter::link_all(const std::string& name) {
-  if (Status whole = check_holds_all(); !whole.ok()) return whole;
-  if (Status settled = settle(Turn::kLent); !settled.ok()) return settled;
+  RETURN_IF_ERROR(check_holds_all());
+  RETURN_IF_ERROR(settle(Turn::kLent));
   stream_.begin_file();
   if (!settle(Turn::kLent).ok()) {
     return Error{std::string("cannot begin a file of the data log: ") +

@@ -116,7 +116,7 @@ Result<MysqlAddress> parse_mysql_address(Bytes text) {
   if (address.user.empty() || address.database.empty()) return malformed;
   Status added = add_mysql_option(option.value_or("tls=yes"), address);
   if (added) added = add_mysql_hosts(hosts, address);
-  if (!added) return Error{added.error()};
+  RETURN_IF_ERROR(added);
   return address;
 }
 
