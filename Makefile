@@ -82,7 +82,8 @@ SUITES = applications archive backups buckets chart cluster compaction compressi
 
 help:           ## this list
 	@awk -F ':.*## *' '/^##@/ { print (groups++ ? "\n" : "") substr($$0, 5) } \
-	  /^[a-z0-9-]+:.*##/ { printf "  %-18s%s\n", $$1, $$2 }' Makefile
+	  /^[a-z0-9-]+:.*##/ { printf "  %-18s%s\n", $$1, $$2 } \
+	  /^.\(SUITES\):/ { printf "  %s\n%20s%s\n", "$(SUITES)", "", $$2 }' Makefile
 
 run:            ## install what is missing, build, start on port 6379 with conf/cobnut.toml
 	@tools/setup run try
@@ -236,35 +237,33 @@ fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in bu
 	  -DSANITIZE=address,undefined -DCMAKE_CXX_FLAGS=-fsanitize=fuzzer-no-link
 	@tools/fuzz build-fuzz $(FUZZ_SECONDS) $(JOBS)
 
-##@ Whole suites, with their long scenarios
+##@ Long tests
 
-applications:   ## client libraries and job queues through the failovers of a group; APPLICATIONS=--help
-archive:        ## 200 restores to random times, damaged objects, outages and a month of pruning; ARCHIVE="--rounds 20 --seed 7"
-backups:        ## backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"
-buckets:        ## the archive with rclone and SeaweedFS, behind a proxy with faults, and with a hung child; BUCKETS=--help
-chart:          ## the Helm chart with a real API server, and its pods as processes that are killed, upgraded and scaled; CHART=--help
-cluster:        ## clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
-compaction:     ## compactions beside writes, kills, power cuts, faults and the other features; COMPACTION="--rounds 500 --seed 7"
-compression:    ## compressed values beside every other feature; COMPRESSION=--help
-crash:          ## kills, stops and refused starts under load, and whether all that was promised comes back; CRASH="--rounds 1000 --seed 7"
-failover:       ## failover groups, also under random faults in network namespaces; FAILOVER="--rounds 300 --seed 7"
-follow:         ## maps that follow their database: each rule, a model, node-redis, and 30 minutes of faults; FOLLOW=--help
-maps:           ## maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
-mirror:         ## maps that mirror a table, with SQL as the judge of each query, through random faults; MIRROR="--seconds 600 --seed 7"
-mixed:          ## 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
-replicas:       ## 200 rounds of replication with Redis and Valkey, under load; REPLICAS="--master /path/to/redis-server"
-search:         ## search indexes against a model, beside the other features and in clusters; SEARCH=--help
-stores:         ## maps with PostgreSQL, MariaDB and other stores, through outages, kills and failovers; STORES=--help
-tier:           ## cold values at ten times maxmemory, on a faulty disk and beside the other features; TIER="--laps 500 --seed 7"
-tls:            ## TLS with clients, replicas and clusters, also beside Redis and Valkey; TLS=--help
-$(SUITES):
+applications:   # client libraries and job queues through the failovers of a group; APPLICATIONS=--help
+archive:        # 200 restores to random times, damaged objects, outages and a month of pruning; ARCHIVE="--rounds 20 --seed 7"
+backups:        # backups under kills, pauses and cut links: no acknowledged write is lost; BACKUPS="--rounds 500 --seed 7"
+buckets:        # the archive with rclone and SeaweedFS, behind a proxy with faults, and with a hung child; BUCKETS=--help
+chart:          # the Helm chart with a real API server, and its pods as processes that are killed, upgraded and scaled; CHART=--help
+cluster:        # clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
+compaction:     # compactions beside writes, kills, power cuts, faults and the other features; COMPACTION="--rounds 500 --seed 7"
+compression:    # compressed values beside every other feature; COMPRESSION=--help
+crash:          # kills, stops and refused starts under load, and whether all that was promised comes back; CRASH="--rounds 1000 --seed 7"
+failover:       # failover groups, also under random faults in network namespaces; FAILOVER="--rounds 300 --seed 7"
+follow:         # maps that follow their database: each rule, a model, node-redis, and 30 minutes of faults; FOLLOW=--help
+maps:           # maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
+mirror:         # maps that mirror a table, with SQL as the judge of each query, through random faults; MIRROR="--seconds 600 --seed 7"
+mixed:          # 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
+replicas:       # 200 rounds of replication with Redis and Valkey, under load; REPLICAS="--master /path/to/redis-server"
+search:         # search indexes against a model, beside the other features and in clusters; SEARCH=--help
+stores:         # maps with PostgreSQL, MariaDB and other stores, through outages, kills and failovers; STORES=--help
+tier:           # cold values at ten times maxmemory, on a faulty disk and beside the other features; TIER="--laps 500 --seed 7"
+tls:            # TLS with clients, replicas and clusters, also beside Redis and Valkey; TLS=--help
+$(SUITES):      ## a whole suite with its long scenarios; options go into its variable, as in CRASH=--help
 	@tools/setup run test
 	@tools/setup run $$(tests/run --packages $@)
 	@$(CONFIGURE_TESTS)
 	@$(call BUILD,build,programs preloads $(if $(filter compaction,$@),note_server))
 	@tests/run --long $@ $($(shell echo $@ | tr a-z A-Z))
-
-##@ Other long tests
 
 big:            ## values of 1M elements, strings of 512 MB: how long each step took, who waited; ELEMENTS=200000
 	@tools/setup run check
