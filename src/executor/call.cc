@@ -1,3 +1,27 @@
+// Call::run() admits a request, and the functions perform*() run it. Each of them adds one feature,
+// so a request pays only for those that are on. An arrow is a call, and its label says when.
+//
+//   perform_importing        the client imports keys
+//     -> perform
+//   perform                  where every admitted request begins
+//     -> perform_plain           nothing records changes, and there is no tier or store
+//     -> perform_recorded_read   a usual read beside a log or replicas
+//     -> perform_watched         all other requests
+//   perform_watched          chooses the gates
+//     -> perform_with_tier       a key may be cold
+//     -> perform_with_stores     a key may need its store
+//     -> perform_command         no gate is needed, or perform_plain if nothing records changes
+//   perform_with_tier        loads cold values
+//     -> perform_with_stores     a key may need its store too
+//     -> perform_whole           otherwise
+//   perform_with_stores      loads absent keys
+//     -> perform_whole
+//   perform_whole            puts the loaded cold values in place
+//     -> perform_command
+//   perform_command          runs the command's function
+//     -> perform_recorded
+//   perform_recorded         records the changes, also those for a blocked client
+//     -> perform_with_old_values   a store or a keyspace event needs the values from before
 #include "executor/call.h"
 
 #include <optional>
