@@ -78,4 +78,5 @@ class Compactor:
         if files.kept or files.older:
             self.seen += max(0, rewrites - self._rewrites.get(run, 0))  # CONFIG RESETSTAT may have lowered it
         self._rewrites[run] = rewrites
-        client.call_all([("DEBUG", "LOG-FILE-SIZE", random.choice(self.file_sizes)), ("DEBUG", "LOG-COMPACT")])
+        begin = "LOG-COMPACT" if random.random() < 0.8 else f"LOG-STEP {int(2 ** random.uniform(14, 22))}"
+        client.call_all([("DEBUG", "LOG-FILE-SIZE", random.choice(self.file_sizes)), ("DEBUG", *begin.split())])

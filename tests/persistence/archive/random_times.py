@@ -52,7 +52,7 @@ class Timeline:
         steps = [load.step() for _ in range(60)] + [self.rare_step()]
         steps += [lines(f"SELECT 5; RPUSH queue {load.text()}; LPOP queue") for _ in range(10)]
         steps += [[("DEBUG", "LOG-FILE-SIZE", dice.choice(FILE_SIZES))],
-                  lines(dice.choice(["BGREWRITEAOF", *["DEBUG LOG-COMPACT"] * 4]))]
+                  lines(dice.choice(["BGREWRITEAOF", "DEBUG LOG-STEP 50000", *["DEBUG LOG-COMPACT"] * 4]))]
         dice.shuffle(steps)
         pipelines = [[request for step in steps[first::CLIENTS] for request in step] for first in range(CLIENTS)]
         with contextlib.ExitStack() as stack, ThreadPoolExecutor(CLIENTS) as pool:
