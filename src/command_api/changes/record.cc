@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/text.h"
 #include "command_api/changes/record_bytes.h"
 #include "command_api/changes/record_content.h"
 
@@ -107,10 +106,6 @@ bool read_compaction(Reader& rest, Record* record) {
 }
 
 }  // namespace
-
-bool Record::is_swap() const {
-  return kind == Kind::kCommand && argv.size() == 3 && equal_ignore_case(argv[0], "swapdb");
-}
 
 void append_record(std::string& to, const Record& record) {
   if (record.kind == Record::Kind::kCommand && append_short_command(to, record)) return;

@@ -77,7 +77,6 @@ struct Record {
   bool is_fragment() const { return kind == Kind::kPart || kind == Kind::kPiece; }
   // Whole records are those that marks can name (keyspace/values/log_location.h).
   bool is_whole() const { return is_fragment() || (has_key() && (flags & kMade) != 0); }
-  bool is_swap() const;  // SWAPDB
   Bytes key_name() const {
     if (kind != Kind::kCommand) return key;
     return key_index == 0 ? Bytes() : argv[key_index];

@@ -141,7 +141,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
   Status writes = write_from(first, std::move(directory), begun.has_damage);
   if (!writes.ok()) return writes;
   compactor_.resume_after(begun.live_bytes, begun.has_locations);
-  compactor_.note_swap(begun.last_swap);
+  compactor_.walk().resume_after(begun.swaps);
   if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
   if (had_unlogged || (lacks_keys && begun.checkpoint))
     forget_unlogged_keys(server_.maps.in_force());
@@ -316,9 +316,8 @@ void AofManager::appended(const Effects& effects, uint32_t serial) {
     shard->keyspace.locations().note_file(LogLocation::Area::kStream, serial);
   compactor_.walk().note_changes(effects);
   for (const Effects::Change& change : effects.changes()) {
-    if (change.whole != Effects::Change::Whole::kSwapped) continue;
-    compactor_.walk().swap_databases(change.db, change.other_db);
-    compactor_.note_swap(serial);
+    if (change.whole == Effects::Change::Whole::kSwapped)
+      compactor_.walk().swap_databases(serial, change.db, change.other_db);
   }
   if (effects.moved_in().empty()) return;
   for (const Effects::Moved& moved : effects.moved_in())

@@ -4,7 +4,7 @@ import random
 from tests.harness.fixtures.log import LogFixture, LogNode, files_in
 from tests.harness.fixtures.maps import log_format
 from tests.harness.marks import sanitized
-from tests.harness.requests import Request, lines
+from tests.harness.requests import Request
 from tests.harness.twins import Twins, ripe_twins, start_from
 
 from . import pieces
@@ -34,6 +34,8 @@ def test_steps_beside_all_types(fixture: LogFixture) -> None:
     seen = {"stays": 0, "moves": 0}
     for _ in range(ROUNDS_MAX):
         twins.write(dice.randrange(30))
+        if dice.random() < 0.2:
+            twins.send([twins.load.swap()])
         before = node.generations().stream
         if not step(node, int(2 ** dice.uniform(11, 18))):
             continue
@@ -56,22 +58,21 @@ def jobs(first: int, count: int) -> list[Request]:
     return [("HSET", f"job:{number}", field, "v" * 100) for number in range(first, first + count) for field in "ab"]
 
 
-def test_steps_pass_each_swap(fixture: LogFixture) -> None:
-    """no step stops before a SWAPDB, also one that was before a restart"""
-    for restarts in (False, True):
-        twins = Twins(fixture, fixture.logged())
-        for first in range(300):
-            twins.send([("SET", f"idle:{first}", 1), *jobs(first, 1)])
-            if first == 100:
-                twins.send(lines("SWAPDB 0 1"))
-        if restarts:
-            twins.restart(twins.node.kill)
-        before = twins.node.generations().stream
-        size = 1000
+def test_steps_between_swaps(fixture: LogFixture) -> None:
+    """a step may stop between any two SWAPDBs, also those from before a restart"""
+    twins, spare = Twins(fixture, fixture.logged()), fixture.spare()
+    for number in range(120):
+        twins.send([("SELECT", number % 3), ("SET", f"idle:{number}", 1), *jobs(number, 1)])
+        if number % 10 == 9:
+            twins.send([("SWAPDB", number % 3, (number + 1) % 3)])
+    for number in range(6):
+        before, size = first_replayed(twins.node), 2000
         while not step(twins.node, size):
             size += size // 4
-        assert first_replayed(twins.node) in [path.name for path in before[len(before) // 4:]]
-        twins.restart(twins.node.kill)
+        assert first_replayed(twins.node) > before
+        twins.check_copy(spare, files_in(twins.node.data_log))
+        if number == 2:
+            twins.restart(twins.node.kill)
 
 
 def test_steps_end_between_pieces(fixture: LogFixture) -> None:

@@ -1,7 +1,6 @@
 #include "persist/aof/compactor/compaction_walk.h"
 
 #include <algorithm>
-#include <numeric>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -40,7 +39,7 @@ CompactionWalk::~CompactionWalk() = default;
 
 // ---- while all shards are held
 
-void CompactionWalk::begin(Kind kind) {
+void CompactionWalk::begin(Kind kind, uint32_t from) {
   ASSERT(server_.shards.are_all_held());  // G1
   kind_ = kind;
   follows_moves_ = kind != Kind::kSurvey;
@@ -50,9 +49,7 @@ void CompactionWalk::begin(Kind kind) {
   cold_.clear();
   shards_.resize(server_.shards.size());
   for (ShardState& shard : shards_) shard.moved.clear();
-  at_from_ = at_begin_;
-  at_begin_.resize(static_cast<size_t>(server_.shards[0]->keyspace.databases()));
-  std::iota(at_begin_.begin(), at_begin_.end(), 0);
+  at_from_ = swaps_.databases_before(from, server_.shards[0]->keyspace.databases());
 }
 
 // A client may rename a value more often than its parts can be copied. So the last try is whole.
@@ -78,14 +75,14 @@ bool CompactionWalk::end() {
   return obstacle_.empty();
 }
 
-void CompactionWalk::swap_databases(int a, int b) {
-  const auto swap_in = [a, b](auto& by_database) {
+void CompactionWalk::swap_databases(uint32_t serial, int a, int b) {
+  swaps_.note(serial, a, b);
+  const auto swap_entries = [a, b](auto& by_database) {
     if (by_database.empty()) return;
     std::swap(by_database[static_cast<size_t>(a)], by_database[static_cast<size_t>(b)]);
   };
-  swap_in(at_begin_);
-  swap_in(at_from_);
-  swap_in(cursors_);
+  swap_entries(at_from_);
+  swap_entries(cursors_);
   swap_names(waiting_, a, b);
   swap_names(cold_, a, b);
   for (ShardState& shard : shards_) swap_names(shard.moved, a, b);
@@ -117,11 +114,10 @@ void CompactionWalk::note_moved_out(int db, const Key& key) {
 
 void CompactionWalk::begin_shard(size_t index, const Plan& plan) {
   ASSERT((kind_ == Kind::kFull) == (plan.live_records == nullptr));  // G2
-  ASSERT(kind_ != Kind::kGenerational || !at_from_.empty());         // G3, K2
   shard_ = index;
   plan_ = plan;
   is_at_moved_keys_ = false;
-  cursors_.assign(at_begin_.size(), Position{home().first_slot()} << kHashBits);
+  cursors_.assign(at_from_.size(), Position{home().first_slot()} << kHashBits);
   waiting_.clear();
   partial_copy_.reset();
   for (auto& [number, parts] : shards_[index].parted) parts.is_seen = false;

@@ -47,6 +47,7 @@
 #include "persist/aof/compactor/cold_documents.h"
 #include "persist/aof/compactor/kept_files.h"
 #include "persist/aof/compactor/live_records.h"
+#include "persist/aof/files/swap_history.h"
 #include "persist/aof/writer/log_stream.h"
 #include "server_state/server.h"
 
@@ -77,12 +78,14 @@ class CompactionWalk {
   ~CompactionWalk();
 
   // -- REQUIRES: all shards are held
-  // Call it where a new file begins. No SWAPDB lies between `from` and the previous walk.
-  void begin(Kind kind);
+  void resume_after(const SwapHistory& swaps) { swaps_ = swaps; }  // those that the start has seen
+  // Call it where a new file begins. `from` is a serial, and counts only for kGenerational.
+  void begin(Kind kind, uint32_t from);
+  void forget_swaps_before(uint32_t serial) { swaps_.forget_before(serial); }
   // Copies the keys of K4 that are left, each at once. From here on the stream is complete.
   // False: a cold value cannot be read, so its key is still left.
   bool end();
-  void swap_databases(int a, int b);
+  void swap_databases(uint32_t serial, int a, int b);  // `serial`: the file that has the SWAPDB
 
   // -- REQUIRES: this shard is held
   // These two choose what slice() visits next: all keys of the shard, or those of K4.
@@ -155,8 +158,8 @@ class CompactionWalk {
   Server& server_;
   LogStream& stream_;
   std::vector<ShardState> shards_;
-  // By today's database: the one that its table had when this walk began, and at `from`.
-  std::vector<uint16_t> at_begin_, at_from_;
+  SwapHistory swaps_;
+  std::vector<uint16_t> at_from_;  // By today's database: the one that its table had at `from`.
   // Their ratio estimates the size of a collection's record. They sum up all copies.
   uint64_t collection_bytes_ = 1, collection_record_bytes_ = 1;
 

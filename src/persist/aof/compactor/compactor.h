@@ -29,9 +29,9 @@
 //       Its copies in the stream lie between changes, so the same rounds reclaim the records that
 //       they replace. A log that does not count yet begins anew.
 //   G11  If the changed values do not fit at once, a compaction goes in steps. A step moves `from`
-//       only past the files whose changed values it copies, and past each SWAPDB (K2). If it leaves
-//       `from` as it was, the marks of changed keys hold too. Its marks always begin in a later
-//       file than those before, which tells a start which step is the newest.
+//       only past the files whose changed values it copies. If it leaves `from` as it was, the
+//       marks of changed keys hold too. Its marks always begin in a later file than those before,
+//       which tells a start which step is the newest.
 #pragma once
 
 #include <atomic>
@@ -79,9 +79,8 @@ class Compactor {
   void set_limits(const Limits& limits);
   bool is_due();  // the log has grown enough for a compaction, or the disk needs one
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
-  std::string obstacle();  // why the compaction waits (G7); empty: it does not
-  void note_swap(uint32_t serial) { last_swap_.store(serial); }  // that file has a SWAPDB
-  CompactionWalk& walk() { return walk_; }                       // the caller must hold a shard
+  std::string obstacle();                   // why the compaction waits (G7); empty: it does not
+  CompactionWalk& walk() { return walk_; }  // the caller must hold a shard
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
   // Requests a compaction. If one is running, another follows it. Returns the number of this
@@ -147,7 +146,7 @@ class Compactor {
   Outcome single_step(uint64_t bytes);
   Outcome copy_and_mark(const Survey& seen, const std::optional<RoomPlan>& plan);
   bool survey();
-  std::optional<LogWriter::Compaction> begin_walk(Kind kind);
+  std::optional<LogWriter::Compaction> begin_walk(Kind kind, uint32_t from = UINT32_MAX);
   std::optional<Inventory> files_before(const LogWriter::Compaction& compaction) const;
   uint64_t room_for_garbage(uint64_t living) const;
   std::vector<OlderFile> older_files(const Survey& seen, const Inventory& files,
@@ -199,6 +198,7 @@ class Compactor {
   std::optional<Survey> seen_;
   std::set<FileName> far_behind_;              // as LogLocations names them
   std::map<uint32_t, uint32_t> kept_serials_;  // the youngest record's, by kept file
+  uint32_t ended_from_ = 0;  // a serial: `from` of the last compaction that has ended
   uint32_t next_kept_ = 1;
   bool may_keep_ = true;            // G6
   int64_t previous_began_ms_ = 0;   // monotonic
@@ -212,7 +212,6 @@ class Compactor {
   // The locations of keys are valid while the writer has this incarnation.
   std::atomic<uint64_t> trusted_incarnation_{kNoIncarnation};
   std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
-  std::atomic<uint32_t> last_swap_{0};     // a serial
   std::atomic<uint64_t> asked_step_bytes_{0};
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> hurries_{false};

@@ -113,8 +113,10 @@ Compactor::RoomPlan Compactor::plan_for_room(const Survey& seen, bool reclaims) 
   const bool has_garbage = garbage > tolerated + kGainBytesMin;
   plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;
   if (garbage <= shared_garbage + tolerated + kGainBytesMin) return plan;
-  // Clients that are still served get half of the room.
-  return plan_step(seen, is_disk_low_ ? copies_max : copies_max / 2).value_or(plan);
+  // Clients that are still served keep half of the room, if that leaves enough for a step.
+  std::optional<RoomPlan> step = is_disk_low_ ? std::nullopt : plan_step(seen, copies_max / 2);
+  if (!step) step = plan_step(seen, copies_max);
+  return step.value_or(plan);
 }
 
 // G11. Nothing: no step gets any further. REQUIRES: `seen` is a survey.
@@ -135,7 +137,6 @@ std::optional<Compactor::RoomPlan> Compactor::plan_step(const Survey& seen,
                    [&](const OlderFile& file) { return is_replayed(file, files); });
   const uint32_t from =
       first_left == older.end() ? seen.serial : files.all().at(first_left->name).serial;
-  if (from != seen.serial && from <= last_swap_.load()) return std::nullopt;
   return RoomPlan{
       .chosen = std::move(step.chosen), .copies = overhead + step.cost, .step_from = from};
 }

@@ -201,7 +201,7 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
   const bool is_step = plan && plan->step_from != 0;
   const uint32_t from = is_step ? plan->step_from : seen.serial;
   stream_.need_format(is_step ? kStepFormat : kSecondFormat);
-  const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kGenerational);
+  const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kGenerational, from);
   if (!compaction) return Outcome::kAborted;
   Pace pace(*this, plan ? plan->copies : estimate_living());
   const std::optional<Inventory> files = files_before(*compaction);
@@ -259,7 +259,7 @@ bool Compactor::survey() {
 // ---- the beginning
 
 // Nothing: the compactor stops, or the locations have become invalid.
-std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
+std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind, uint32_t from) {
   for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     if (!writer_.may_begin_compaction()) continue;
     post_with_all_shards(server_, [&] {
@@ -267,7 +267,8 @@ std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind) {
                          [this](const FeatureRow& row) { stream_.need_format(row.log_format); });
       compaction = writer_.begin_compaction();
       if (compaction.serial == 0) return;
-      walk_.begin(kind);
+      walk_.forget_swaps_before(ended_from_);
+      walk_.begin(kind, from);
       far_behind_.clear();
       for (Shard* shard : server_.shards) note_far_behind(shard->keyspace.locations(), far_behind_);
     }).wait();
@@ -440,6 +441,7 @@ bool Compactor::end_compaction(const LogWriter::Compaction& compaction,
   if (ended != LogWriter::Ended::kYes) return false;
   server_.aof.base_bytes.store(walk_.counts().living);
   server_.aof.base_entry_bytes.store(in_memory);
+  ended_from_ = from;
   forget_deleted_files(from);
   return true;
 }

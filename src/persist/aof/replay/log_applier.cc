@@ -221,7 +221,6 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   }
   if (record.kind == Record::Kind::kPiece) return apply_piece(file, item);
   if (record.kind != Record::Kind::kPart) parts_.note(record);
-  if (item.home == nullptr && record.is_swap()) last_swap_ = file.number;
   if (pieces_.has_open_copies()) note_for_pieces(file, item);
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_ignores_expiry((item.frame->header.flags & FrameHeader::kBeforeAllExpiry) != 0);
@@ -237,6 +236,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
                          (record.kind == Record::Kind::kValue && (record.flags & Record::kStays));
   if (says_more && applied.ok()) note_use(item);
   if (item.location && applied.ok()) give_location(item);
+  if (item.home == nullptr && applied.ok()) note_swap(file, record);
   if (applied.ok()) return Ok{};
   if (replay_.has_met_tier_fault())
     return Error{file.path + ": " + applied.error() +
@@ -251,6 +251,11 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const Status has_database = check_database(db, shards_[0]->keyspace.databases());
   if (!has_database.ok()) return Error{file.path + ": " + has_database.error()};
   return judge(file, *item.frame, applied);
+}
+
+void LogApplier::note_swap(const CheckedFile& file, const Record& record) {
+  if (const std::optional<SwapContent> swap = swap_in(record))
+    swaps_.note(file.number, swap->db, swap->other_db);
 }
 
 // What the record and its marks say of the key beside its value.

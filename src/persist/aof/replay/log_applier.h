@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "executor/replay.h"
+#include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/aof/replay/part_merger.h"
 #include "persist/aof/replay/piece_merger.h"
@@ -38,8 +39,8 @@ class LogApplier {
   Status apply(const SortedFile& sorted);
   void end();  // sets the shards' clocks to the present, so keys can expire
 
-  uint64_t failures() const { return failures_; }    // records that were skipped
-  uint32_t last_swap() const { return last_swap_; }  // as in LoadedLog
+  uint64_t failures() const { return failures_; }  // records that were skipped
+  const SwapHistory& swaps() const { return swaps_; }
   // Records that delete the keys which end() has dropped, because the log has only some of their
   // parts. The log needs them before any other change, or the next start would find those parts.
   const std::string& removals() const { return removals_; }
@@ -61,6 +62,7 @@ class LogApplier {
   void take(const CheckedFile& file, const SortedFile::Keyed& keyed);
   Item& add_to_batch(const FileFrame& frame, const char* record);
   Status end_section(const CheckedFile& file, const SortedFile::Section& section);
+  void note_swap(const CheckedFile& file, const Record& record);
   void note_use(const Item& item) const;
   LogLocation count(const CheckedFile& file, Keyspace& home) const;
   static void give_location(const Item& item);
@@ -93,7 +95,7 @@ class LogApplier {
   bool expires_ = true;         // what DEBUG SET-ACTIVE-EXPIRE said before
   int64_t began_ms_ = 0;  // Unix time of begin(), at which the clocks of the shards stand still
   uint64_t failures_ = 0;
-  uint32_t last_swap_ = 0;
+  SwapHistory swaps_;
   std::string removals_;
   Item batch_[kBatch];
   size_t batch_size_ = 0;

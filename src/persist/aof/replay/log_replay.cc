@@ -158,7 +158,7 @@ Status LogReplay::finish() {
 }
 
 // Each applier sees all records that have no key.
-uint32_t LogReplay::last_swap() const { return parts_.front()->applier.last_swap(); }
+const SwapHistory& LogReplay::swaps() const { return parts_.front()->applier.swaps(); }
 
 uint64_t LogReplay::failures() const {
   uint64_t failures = 0;

@@ -17,6 +17,7 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
+#include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/aof/replay/rendezvous.h"
 #include "server_state/server.h"
@@ -41,9 +42,9 @@ class LogReplay {
   // Waits until all files are applied. The shards then have the present time, and stay locked until
   // this object is destroyed.
   Status finish();
-  uint32_t last_swap() const;    // as in LoadedLog. REQUIRES: finish() has returned
-  uint64_t failures() const;     // skipped records. REQUIRES: finish() has returned
-  std::string removals() const;  // LogApplier::removals(). REQUIRES: the same
+  const SwapHistory& swaps() const;  // REQUIRES: finish() has returned
+  uint64_t failures() const;         // skipped records. REQUIRES: finish() has returned
+  std::string removals() const;      // LogApplier::removals(). REQUIRES: the same
 
  private:
   struct Part;

@@ -102,7 +102,7 @@ LoadedLog begun_after(const LogReader& reader, const LogReplay& replay) {
                   .log_id = reader.log_id(),
                   .from = reader.from(),
                   .marks = reader.marks(),
-                  .last_swap = replay.last_swap(),
+                  .swaps = replay.swaps(),
                   .live_bytes = reader.older_bytes(),
                   .has_damage = reader.has_damage() || replay.failures() > 0,
                   .checkpoint = std::nullopt,

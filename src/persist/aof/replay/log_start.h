@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
 #include "server_state/server.h"
 
@@ -18,7 +19,7 @@ struct LoadedLog {
   uint64_t log_id = 0;       // 0: no log counted, so a new one begins
   uint32_t from = 0;   // the stream from this file on is everything; 0: no compaction has finished
   uint32_t marks = 0;  // as in FileHeader
-  uint32_t last_swap = 0;   // the file with the newest SWAPDB; 0: the stream has none
+  SwapHistory swaps;
   uint64_t live_bytes = 0;  // the size of the files that count, with headers
   bool has_damage = false;  // with log-corrupt stop, the next start would fail
   std::optional<ReplicationCheckpoint>

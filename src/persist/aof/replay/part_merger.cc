@@ -3,11 +3,11 @@
 #include <string>
 #include <vector>
 
-#include "base/numbers.h"
 #include "base/xxh3.h"
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
+#include "persist/aof/files/swap_history.h"
 #include "rdb/codec.h"
 #include "rdb/member_range.h"
 #include "types/hash/hash.h"
@@ -192,9 +192,8 @@ void PartMerger::follow(const Record& record) {
     if (record.kind == Record::Kind::kValue ||
         (record.flags & (Record::kMade | Record::kGone)) != 0)
       unfinished_.erase({record.db, std::string(record.key_name())});
-  } else if (record.is_swap()) {
-    const auto a = static_cast<int>(parse_int(record.argv[1]).value_or(0));
-    const auto b = static_cast<int>(parse_int(record.argv[2]).value_or(0));
+  } else if (const std::optional<SwapContent> swap = swap_in(record)) {
+    const int a = swap->db, b = swap->other_db;
     Names swapped;
     for (const auto& [db, key] : unfinished_) swapped.emplace(db == a ? b : db == b ? a : db, key);
     unfinished_.swap(swapped);
