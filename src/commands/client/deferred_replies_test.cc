@@ -36,8 +36,8 @@ struct DeferringCommand {
 };
 constexpr DeferringCommand kDeferringCommands[] = {
     // A command that finds its shard busy reads the role and the lease only when it runs.
-    {"hset h:1 n 2", ":0", kByKill},
-    {"incr h:1", "-WRONGTYPE", kByKill},
+    {"hset h:1 n 2", ":0", kByKill | kByPause},
+    {"incr h:1", "-WRONGTYPE", kByKill | kByPause},
     {"fcall field 1 h:1 n", "1", kByKill | kByPause},
     // tasks
     {"map.clear h:*", ":1", kByEach, "-ERR MAP.CLEAR stopped after 0 keys: the role"},

@@ -63,9 +63,8 @@ constexpr WriteCase kWaysToWrite[] = {
 
 // The exceptions, which pause_reason.cc explains.
 bool lets_pass(PauseReason reason, const WriteCase& write) {
-  constexpr PauseSet kSpareGranted = {PauseReason::kClientPause,    PauseReason::kLogBehind,
-                                      PauseReason::kReplicasBehind, PauseReason::kSaverBehind,
-                                      PauseReason::kFailover,       PauseReason::kClusterFailover,
+  constexpr PauseSet kSpareGranted = {PauseReason::kLogBehind,      PauseReason::kReplicasBehind,
+                                      PauseReason::kSaverBehind,    PauseReason::kFailover,
                                       PauseReason::kEvictionBehind, PauseReason::kMapBehind,
                                       PauseReason::kIndexBehind,    PauseReason::kTargetBehind};
   const bool is_script =
@@ -109,6 +108,17 @@ TEST_CASE("wait reasons: each holds in every way to run a command, and then lets
       CHECK(fixture.server.clients.blocked() == 0);
     }
   }
+}
+
+TEST_CASE("wait reasons: a client without a password gets NOAUTH from a busy shard in a pause") {
+  TestClients fixture(false);
+  REQUIRE_EQ(fixture.send(1, "ACL SETUSER default >secret"), "1: +OK");
+  set_reason(fixture, PauseReason::kClientPause, true);
+  Intruder intruder(fixture.shard_of("a"));
+  fixture.client(2).client.authenticated = false;
+  CHECK_EQ(fixture.send(2, "SET a 1"), "");
+  intruder.unlock();
+  CHECK(fixture.settle().starts_with("2: -NOAUTH"));
 }
 
 TEST_CASE("wait reasons: commands on data wait for the lease, also if they name no key") {

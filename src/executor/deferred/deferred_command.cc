@@ -7,6 +7,7 @@
 #include "base/errors.h"
 #include "clients/transaction.h"
 #include "command_api/changes/effects.h"
+#include "executor/admission/admission_request.h"
 #include "executor/admission/client_memory.h"
 #include "executor/admission/request_keys.h"
 #include "executor/call.h"
@@ -38,6 +39,14 @@ void await_reply(Server& server, const Request& request) {
 
 bool depends_on_lease(const CommandSpec& spec) {
   return needs_lease(spec) || spec.route == Route::kQueued;
+}
+
+// A client that will get NOAUTH does not wait. At DispatchStage::kGranted only the caller can tell,
+// from its copy of the client.
+bool must_pause(DispatchStage stage, const Request& request, const Client& client, Server& server,
+                int64_t now_ms) {
+  return pause_reason(stage, request, server, now_ms).has_value() &&
+         AdmissionRequest{request, client, server}.is_authenticated();
 }
 
 // A script goes on writing when the cluster goes down (I36). If the lease ends before the script, a
@@ -196,7 +205,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   }
   const bool began_up = server.cluster.has_bus() && !server.cluster.is_down.load();
   lease_losses_ = server.cluster.lease_losses.load();
-  must_wait_ = restarts_ || pause_reason(stage_, request(), server, shards.clock_ms()).has_value();
+  must_wait_ = restarts_ || must_pause(stage_, request(), client, server, shards.clock_ms());
   if (must_wait_) return post();
   shards.record();
   Session* const session = spec_->flags & kAtHome ? &session_ : nullptr;

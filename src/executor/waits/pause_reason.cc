@@ -99,7 +99,7 @@ constexpr uint8_t wait_stages(std::initializer_list<DispatchStage> some) {
 
 constexpr uint8_t kEveryStage = UINT8_MAX;
 // A command that has waited for a busy shard was allowed before the pause began, and may still run.
-// Each client has at most one such command.
+// Each client has at most one such command. A pause that makes the offset final must stop it too.
 constexpr uint8_t kFromInput = wait_stages(
     {DispatchStage::kQueue, DispatchStage::kBatch, DispatchStage::kSolo, DispatchStage::kSlice});
 
@@ -110,12 +110,12 @@ struct PauseRule {
   uint8_t stages = kEveryStage;
 };
 constexpr PauseRule kWaitRules[] = {
-    {PauseReason::kClientPause, WaitKind::kPause, is_paused, kFromInput},
+    {PauseReason::kClientPause, WaitKind::kPause, is_paused},
     {PauseReason::kLogBehind, WaitKind::kDisk, may_write, kFromInput},
     {PauseReason::kReplicasBehind, WaitKind::kReplicas, may_write, kFromInput},
     {PauseReason::kSaverBehind, WaitKind::kDisk, may_write, kFromInput},
     {PauseReason::kFailover, WaitKind::kFailover, needs_master, kFromInput},
-    {PauseReason::kClusterFailover, WaitKind::kFailover, may_write, kFromInput},
+    {PauseReason::kClusterFailover, WaitKind::kFailover, may_write},
     {PauseReason::kEvictionBehind, WaitKind::kMemory, may_need_memory, kFromInput},
     {PauseReason::kMapBehind, WaitKind::kMemory, may_grow_tiered_map, kFromInput},
     {PauseReason::kIndexBehind, WaitKind::kIndex, may_feed_slow_index, kFromInput},
