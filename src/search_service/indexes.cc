@@ -206,12 +206,9 @@ void Indexes::put_in_force(std::span<const Replacement> replacements, uint64_t d
     }
     if (after.index != nullptr && after.index != before.index) begun.push_back(after.index);
   }
-  if (workers.replace(ended, begun) && !server_.loops.empty()) {
-    server_.loops[0]->post_call([this] {
-      follow_options();
-      workers.wake();
-    });
-  }
+  if (!begun.empty()) follow_options();  // A search thread may begin the backfill at once.
+  if (workers.replace(ended, begun) && !server_.loops.empty())
+    server_.loops[0]->post_call([this] { workers.wake(); });
   const MutexLock lock(mutex_);
   for (const IndexPointer& index : ended) prefixes_.remove(*index);
   for (const IndexPointer& index : begun) prefixes_.add(*index);

@@ -118,7 +118,6 @@ bool SearchTask::check_permissions() {
 bool SearchTask::edit_catalog(const std::function<void(IndexCatalog&)>& edit) {
   return with_lock(server.shards.all(), [&](Effects* effects) {
     edit(indexes.catalog(effects));
-    indexes.follow_options();  // before a backfill can begin
     may_yield() ? indexes.follow_command() : indexes.follow();
   });
 }
