@@ -1,6 +1,7 @@
 """The dictionaries of FT.SUGADD beside persistence, replicas, migrations, memory limits and older releases."""
 import fnmatch
 import random
+import statistics
 import time
 
 from tests.harness import Client, until
@@ -125,7 +126,9 @@ def test_long_prefixes_cost_little(fixture: ModuleFixture) -> None:
     for key, scores in (("two", {8: 1, 30: 5}), ("many", {length: length for length in range(8, 40)})):
         run(client, [("FT.SUGADD", key, "product: " + draw.randbytes(20).hex()[:length], scores[length])
                      for length in draw.choices(list(scores), k=10_000)])
-        short, *longer = (min(cpu_ns(key, "product: "[:typed]) for _ in range(3)) for typed in (7, 8, 9))
+        # The clock lags while a thread runs, so a sample can also be too low.
+        rounds = [[cpu_ns(key, "product: "[:typed]) for typed in (7, 8, 9)] for _ in range(7)]
+        short, *longer = map(statistics.median, zip(*rounds))
         assert max(longer) < 4 * short, (key, short, longer)
 
 

@@ -11,6 +11,7 @@ from .queues import is_idle
 
 FILE_BYTES = 8 * MB  # the default
 SECONDS = 600
+LAG_BYTES_MAX = 16 * MB  # The server would let 64 MB of changes wait for a slow disk, and those are no copy.
 MARGIN = 1.2  # On a busy machine, more changes wait for the log's thread. A whole copy would add twice as much.
 
 
@@ -24,7 +25,8 @@ def check_peaks(fixture: LogFixture, name: str, key_bytes: int) -> str:
 
         def change_until(is_done: Callable[[str], bool]) -> None:
             def is_done_after_change() -> bool:
-                key.change()
+                if node.figure("aof_buffer_length") < LAG_BYTES_MAX:
+                    key.change()
                 return is_done(client.text("INFO persistence replication"))
 
             until("the copy is complete", is_done_after_change, SECONDS)
