@@ -2,9 +2,9 @@
 // connections. Keys do not expire meanwhile (Keyspace::pause_expiry).
 //
 // CLIENT PAUSE holds every shard while the pause begins, and each command looks for a pause after
-// it has locked its shards. So a command has either ended before the pause, or waits. One
-// exception: a command that was already waiting for a busy shard may still run just after the pause
-// has begun. A script that declares that it does not write counts as a command that reads.
+// it has locked its shards. So a command has either ended before the pause, or waits. This holds
+// also for a command that was already queued at a busy shard. A script that declares that it does
+// not write counts as a command that reads.
 //
 // As in Redis 7.0, another CLIENT PAUSE can only make a pause longer or wider. The kind and the end
 // of the pause share the word of Pauses, so that they change together with

@@ -115,7 +115,9 @@ TEST_CASE("wait reasons: a client without a password gets NOAUTH from a busy sha
   REQUIRE_EQ(fixture.send(1, "ACL SETUSER default >secret"), "1: +OK");
   set_reason(fixture, PauseReason::kClientPause, true);
   Intruder intruder(fixture.shard_of("a"));
-  fixture.client(2).client.authenticated = false;
+  Client& stranger = fixture.client(2).client;
+  stranger.authenticated = false;
+  stranger.needs_acl_check = true;
   CHECK_EQ(fixture.send(2, "SET a 1"), "");
   intruder.unlock();
   CHECK(fixture.settle().starts_with("2: -NOAUTH"));
