@@ -120,7 +120,7 @@ void cmd_waitaof(Context& cx, Args args) {
   if (*local > 0 && !has_log) return cx.reply.error(err::kNoLocalToWaitFor);
   const uint64_t log_position = has_log ? aof.log->appended() : UINT64_MAX;
   const uint64_t position = position_to_wait_for(cx);
-  const bool on_disk = aof.durable.load() >= log_position;
+  const bool on_disk = aof.durable.load() >= log_position && aof.log->is_whole();
   const auto wanted = static_cast<size_t>(*replicas);
   const size_t count = replicas_with(cx.server, position, true);
   if (count >= wanted && on_disk >= (*local > 0))

@@ -21,13 +21,13 @@ constexpr Bytes kPoppingCommands[] = {
     "xackdel",    "xreadgroup", "json.del", "json.forget", "json.arrpop", "json.arrtrim",
     "json.clear", "ft.sugdel"};
 
+}  // namespace
+
 DiskUse disk_use_of_command(const CommandSpec& spec) {
   if (std::ranges::count(kFlushingCommands, spec.name) > 0) return DiskUse::kFlush;
   if (std::ranges::count(kDeletingCommands, spec.name) > 0) return DiskUse::kDelete;
   return std::ranges::count(kPoppingCommands, spec.name) > 0 ? DiskUse::kPop : DiskUse::kChange;
 }
-
-}  // namespace
 
 DiskUse disk_use_of(const AdmissionRequest& attempt) {
   if (attempt.flags() & kDenyOom) return DiskUse::kGrow;

@@ -126,13 +126,14 @@ void BlockedClients::wake_fsync_waiters() {
   if (!fsync_waiters_.empty()) bell_.arm();
   const bool has_log = server_.aof.on.load();
   const uint64_t durable = server_.aof.durable.load();
+  const bool is_whole = !has_log || server_.aof.log->is_whole();  // after `durable` (W11)
   for (std::shared_ptr<ClientInfo>& info : std::exchange(fsync_waiters_, {})) {
     if (info->session == nullptr || info->session->state() != Session::State::kBlocked) continue;
     BlockingState& block = *info->session->blocked;
     const bool lost_log = block.needs_log && !has_log;
     if (lost_log) {
       block.timed_out = [](Session&, Reply& reply) { reply.error(err::kNoLocalToWaitFor); };
-    } else if (block.log_position <= durable) {
+    } else if (block.log_position <= durable && is_whole) {
       block.log_position = 0;
     }
     const bool on_disk = block.log_position == 0 || !block.needs_log;

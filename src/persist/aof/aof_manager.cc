@@ -347,8 +347,24 @@ void AofManager::tick() {
   const AppendOnlyLogState& aof = server_.aof;
   end_refill();
   watch_single_rewrite();
+  watch_suspension();
+  if (was_suspended_) return;
   if (!aof.on.load() || aof.compaction_runs.load() || aof.compaction_scheduled.load()) return;
   if (compactor_.is_due()) begin_generational_compaction();
+}
+
+// A suspended log has no compactions, and the log that follows it needs a full one (W11).
+void AofManager::watch_suspension() {
+  const bool is_suspended = writer_.is_suspended() && server_.aof.on.load();
+  const bool has_ended = std::exchange(was_suspended_, is_suspended) && !is_suspended;
+  if (is_suspended) {
+    compactor_.cancel();
+    server_.aof.compaction_ok.store(false);
+    writer_.set_live_bytes(compactor_.estimate_living());
+  } else if (has_ended && server_.aof.on.load() && !is_whole()) {
+    compactor_.hurry();
+    compactor_.begin();
+  }
 }
 
 // ---- maps

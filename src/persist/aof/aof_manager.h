@@ -90,6 +90,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   void judge_outbox(const std::string& directory, bool ends_cleanly);
   void forget_unlogged_keys(const MapTable& maps);
   void end_refill();
+  void watch_suspension();
   static std::string warn_of_unread(const Options& options);  // returns the path, if any
   void warn_of(const std::string& newer) const;
   Status begin_recording(const Options& options);
@@ -126,6 +127,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   DirectoryId directory_id_;  // the caller of begin_log() or follow() owns it
   mutable Mutex mutex_;
   std::string path_ GUARDED_BY(mutex_);  // empty: no directory was opened yet
+  bool was_suspended_ = false;           // at the last tick; the main thread owns it
   std::atomic<bool> always_{false};
   // The compaction request that ends the refill of maps; 0: there is none.
   std::atomic<uint64_t> refill_{0};

@@ -1,6 +1,7 @@
 #include "replication/replica/incoming_snapshot.h"
 
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -72,10 +73,29 @@ Result<size_t> IncomingSnapshot::add(Bytes bytes) {
 }
 
 Status IncomingSnapshot::write(Bytes bytes) {
-  const Status room = reserve_.admit(file_, static_cast<uint64_t>(received_), bytes.size());
+  const auto size = static_cast<uint64_t>(received_);
+  const bool fits_memory = size + bytes.size() <= moved_bytes_max_;
+  if (has_moved_ && !fits_memory) return Error{"its snapshot is too large for the disk"};
+  const Status room = reserve_.admit(file_, size, bytes.size());
   if (room.ok() && write_all(file_, bytes)) return Ok{};
-  return Error{"cannot write its snapshot to a file: " +
-               (room.ok() ? strerror(errno) : room.error())};
+  const std::string why = room.ok() ? strerror(errno) : room.error();
+  if (fits_memory && !has_moved_ && move_to_memory() && write_all(file_, bytes)) return Ok{};
+  return Error{"cannot write its snapshot to a file: " + why};
+}
+
+bool IncomingSnapshot::move_to_memory() {
+  const int memory = memfd_create("snapshot", MFD_CLOEXEC);
+  if (memory < 0) return false;
+  for (off_t copied = 0; copied < received_;) {
+    if (sendfile(memory, file_, &copied, static_cast<size_t>(received_ - copied)) <= 0)
+      return close(memory), false;
+  }
+  close(std::exchange(file_, memory));
+  reserve_ = {};
+  has_moved_ = true;
+  log::info("replication",
+            "the disk lacks room for the master's snapshot, so it is kept in memory");
+  return true;
 }
 
 int IncomingSnapshot::release_file() {

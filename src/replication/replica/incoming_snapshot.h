@@ -27,6 +27,8 @@ class IncomingSnapshot {
   // Parses the snapshot's first `line`, given without CRLF, and creates the file in `directory`. If
   // that directory is not writable, up to `memory_max` bytes are kept in memory instead.
   Status begin(Bytes line, const std::string& directory, uint64_t memory_max = 0);
+  // Lets a snapshot of up to `bytes_max` move to memory when the disk has no room for it.
+  void allow_memory(uint64_t bytes_max) { moved_bytes_max_ = bytes_max; }
   // Stores received bytes, and returns how many of them belong to the snapshot. The rest belongs to
   // the replication stream.
   Result<size_t> add(Bytes bytes);
@@ -42,6 +44,7 @@ class IncomingSnapshot {
   static constexpr size_t kMarkBytes = 40;
 
   Status write(Bytes bytes);
+  bool move_to_memory();
 
   DiskReserve reserve_;
   int file_ = -1;
@@ -49,6 +52,8 @@ class IncomingSnapshot {
   int64_t size_ = 0;
   int64_t received_ = 0;
   uint64_t bytes_max_ = UINT64_MAX;
+  uint64_t moved_bytes_max_ = 0;
+  bool has_moved_ = false;
   std::string mark_;  // the end marker, or empty if the size was announced
   std::string end_;   // the last bytes received, to be compared with `mark_`
 };

@@ -17,6 +17,7 @@
 #include "persist/log_reserve.h"
 #include "rdb/origin.h"
 #include "replication/master/replica_peer.h"
+#include "replication/replica/part_disk_use.h"
 #include "resp/request_encoder.h"
 #include "server_state/feature_table.h"
 
@@ -164,6 +165,7 @@ bool MasterLink::is_drained() {
 void MasterLink::connect() {
   follows_ = false;
   stream_.begin(0);
+  next_part_.reset();
   stage_ = Stage::kConnecting;
   heard(monotonic_clock_ms());
   log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
@@ -416,7 +418,11 @@ Bytes MasterLink::read_lines(Bytes bytes) {
 void MasterLink::begin_snapshot(const std::string& line) {
   if (line.starts_with('-')) return fail("it can't send its snapshot: " + line);
   snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
-  const Status begun = snapshot_->begin(line, options_.dir, available_memory() / kSnapshotShare);
+  const uint64_t memory_max = available_memory() / kSnapshotShare;
+  // The old AOF may fill the disk, and can only go when this snapshot has replaced its keys (W11).
+  if (home_.aof().on.load() && home_.backup_hooks() == nullptr)
+    snapshot_->allow_memory(std::min(memory_max, home_.aof().bytes.load()));
+  const Status begun = snapshot_->begin(line, options_.dir, memory_max);
   if (!begun.ok()) return fail(begun.error());
   heard_sync_ms_ = monotonic_clock_ms();
   stage_ = Stage::kSnapshot;
@@ -519,19 +525,41 @@ void MasterLink::note_log() {
 // its first compaction has ended.
 int64_t MasterLink::offset_on_disk() {
   const AppendOnlyLogState& aof = home_.aof();
+  const uint64_t durable = aof.durable.load();  // first: a suspended AOF drops changes (W11)
   if (!aof.on.load() || !aof.log->is_whole()) return 0;
-  while (!log_marks_.empty() && log_marks_.front().position <= aof.durable.load()) {
+  while (!log_marks_.empty() && log_marks_.front().position <= durable) {
     on_disk_ = log_marks_.front().offset;
     log_marks_.pop_front();
   }
   return on_disk_;
 }
 
+// Each kind of write goes on for one step longer than on a master (disk_space.h), and removals
+// never wait. So a master with an equal disk refuses first, and its deletions arrive here.
+bool MasterLink::lacks_room_for(const StreamPart& part) {
+  const AppendOnlyLogState& aof = home_.aof();
+  // A small AOF is not what fills the disk. One that cannot be written has its own limit.
+  const bool fills_disk = home_.backup_hooks() != nullptr && aof.on.load() && aof.write_ok.load() &&
+                          aof.bytes.load() > options_.min_free_disk / 2;
+  if (!fills_disk || aof.log->refusal(DiskUse::kChange).empty()) return waits_for_room_ = false;
+  const DiskUse use = disk_use_of_part(part);
+  const bool waits = use == DiskUse::kGrow ||
+                     (use == DiskUse::kChange && !aof.log->refusal(DiskUse::kPop).empty());
+  if (waits && !std::exchange(waits_for_room_, true)) {
+    log::warning("replication",
+                 "the disk of the AOF is nearly full, so this replica accepts no changes from its "
+                 "master until it has room");
+  }
+  return waits;
+}
+
 void MasterLink::apply_more() {
   stream_.fit_into(home_.queue_bytes());
   if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
-  if (auto part = stream_.take()) {
+  if (!next_part_) next_part_ = stream_.take();
+  if (next_part_ && lacks_room_for(*next_part_)) return;
+  if (auto part = std::exchange(next_part_, std::nullopt)) {
     asked_at_ = part->asked_at;
     successor_ = part->successor;
     home_.applier().apply(std::move(*part), master_.role_epoch);

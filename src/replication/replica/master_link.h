@@ -12,12 +12,16 @@
 // it applies no changes, and soon stops reading the socket. The master buffers the changes within
 // its own limits.
 //
+// In a cluster or a failover group, it also waits before a change that would take the disk's room
+// for deletions. Any other replica suspends its AOF instead (W11 of log_writer.h).
+//
 // Owner: the replication thread.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "config/options.h"
@@ -156,6 +160,7 @@ class MasterLink final : private PeerSocket::Owner {
   void begin_loading();
   void begin_stream(int64_t offset);
   void apply_more();
+  bool lacks_room_for(const StreamPart& part);
   bool is_drained();
   void watch_log();
   void heard(int64_t now_ms);
@@ -176,6 +181,7 @@ class MasterLink final : private PeerSocket::Owner {
   bool needs_full_sync_ = false;  // set when a command of the master has hit a damaged cold value
   std::unique_ptr<IncomingSnapshot> snapshot_;
   IncomingStream stream_;
+  std::optional<StreamPart> next_part_;  // taken from `stream_`, and waiting for room on the disk
   // Whether `stream_` continues directly after the applied offset, so that it may be applied.
   bool follows_ = false;
   int64_t asked_at_ = -1;  // StreamPart::asked_at of the part being applied
@@ -193,6 +199,7 @@ class MasterLink final : private PeerSocket::Owner {
   CopyReport reported_;
   bool is_gated_ = false;        // whether BackupHooks::may_follow() forbids connecting
   bool waits_for_disk_ = false;  // whether the warning about the unwritable AOF has been logged
+  bool waits_for_room_ = false;  // the same for the warning about the reserve
 
   // -- Times and durations, in milliseconds of the monotonic clock
   int64_t retry_ms_ = 0;

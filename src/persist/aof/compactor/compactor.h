@@ -79,7 +79,8 @@ class Compactor {
   void set_limits(const Limits& limits);
   bool is_due();  // the log has grown enough for a compaction, or the disk needs one
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
-  std::string obstacle();  // why the compaction waits (G7); empty: it does not
+  uint64_t estimate_living() const;  // bytes that a full compaction would copy
+  std::string obstacle();            // why the compaction waits (G7); empty: it does not
   void note_swap(uint32_t serial) { last_swap_.store(serial); }  // that file has a SWAPDB
   CompactionWalk& walk() { return walk_; }                       // the caller must hold a shard
 
@@ -170,7 +171,6 @@ class Compactor {
   static bool lacks_room(Outcome outcome) {
     return outcome == Outcome::kNoRoom || outcome == Outcome::kOutOfRoom;
   }
-  uint64_t estimate_living() const;  // bytes that a full compaction would copy
   void decide_on_reserve(uint64_t reserves);
   uint64_t room() const;  // bytes that the compaction may still write
   bool has_room_for(uint64_t copies);

@@ -19,6 +19,8 @@ constexpr uint64_t kBallastBytesMax = 2 << 20;
 constexpr uint64_t kBallastPartOfDisk = 16;  // on a smaller disk
 constexpr uint64_t kStatBlockBytes = 512;
 
+uint64_t beyond(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, limit); }
+
 }  // namespace
 
 uint64_t DiskReading::reserve() const { return std::max(min_free, 2 * ballast - held); }
@@ -33,6 +35,14 @@ DiskUse DiskReading::allowed() const {
   if (free >= min_free / 4 && usable >= ballast * 3 / 2) return DiskUse::kChange;
   if (usable >= floor()) return DiskUse::kPop;
   return usable >= floor() / 2 ? DiskUse::kDelete : DiskUse::kFlush;
+}
+
+uint64_t DiskReading::room_for_changes() const {
+  return std::min(beyond(free, min_free / 4), beyond(free + held, ballast * 3 / 2));
+}
+
+uint64_t DiskReading::spare(uint64_t freed) const {
+  return beyond(free + held + freed, ballast + std::max(ballast, min_free));
 }
 
 DiskSpace::~DiskSpace() {

@@ -29,6 +29,9 @@ struct DiskReading {                                // in bytes
   bool is_low() const { return free < reserve(); }
   uint64_t floor() const;  // pops leave so much for deletions, and for the marks of a compaction
   DiskUse allowed() const;
+  uint64_t room_for_changes() const;  // after so many more bytes, only removals are allowed
+  // The space above the reserve and the ballast, if `freed` bytes were deleted.
+  uint64_t spare(uint64_t freed) const;
 };
 
 class DiskSpace {

@@ -7,7 +7,8 @@
 //   5  sleeps: briefly while changes come, then until it is woken
 //
 // Step 1 is in log_writer_requests.cc, step 2 in write_frames.cc, and step 3 in
-// log_writer_compactions.cc. What happens on a full or broken disk is in log_writer_faults.cc.
+// log_writer_compactions.cc. What happens on a full or broken disk is in log_writer_faults.cc,
+// and for a replica in log_writer_suspension.cc.
 #include "persist/aof/writer/log_writer.h"
 
 #include <algorithm>
@@ -126,10 +127,16 @@ bool LogWriter::run_round(int64_t* stop_by_ms) {
   if (is_off_) {
     drop_waiting();
     write_pending_off_mark();
+    if (is_suspended() && !stops) watch_suspended_log();
     if (!stops) idle(false);
     return !stops;
   }
   const bool worked = write_waiting(Turn::kLent);
+  if (is_at_limit()) {
+    judge_disk(read_disk());  // space may have come back since the last look
+    if (is_at_limit()) suspend();
+    return true;
+  }
   finish_compaction();
   sync_if_due(sync_wanted);
   check_free_space();
@@ -166,6 +173,7 @@ void LogWriter::begin_missing_file() {
 
 // True: something was written. It syncs if that is needed to begin more files.
 bool LogWriter::write_waiting(Turn turn) {
+  if (is_suspended()) return false;  // W11
   const uint64_t end = stream_.appended();
   bool worked = false;
   do {
@@ -326,7 +334,7 @@ void LogWriter::publish_files() {
   server_.aof.files.store(files_.all().size());
   server_.aof.kept_files.store(files_.kept_files());
   const MutexLock guard(mutex_);
-  has_file_ = file_ != nullptr;
+  has_file_ = file_ != nullptr && !is_suspended();
   published_ = files_;
   published_.from = next_.from;
 }

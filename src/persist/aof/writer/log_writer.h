@@ -30,6 +30,10 @@
 //   W10  With appendfsync everysec and no, a write is acknowledged only when the kernel has it. The
 //       exceptions are maps without persistence, maps with appendfsync no on a server with another
 //       policy, and a disk that is full or has failed.
+//   W11  A replica outside of a cluster or a failover group writes no change into the room of
+//       deletions. It suspends its log instead: the files end with a whole frame, later frames are
+//       dropped, and the log does not count as whole. Only another log ends that state. So no file
+//       has a gap, and a start finds the keys and the checkpoint of one earlier moment, or none.
 #pragma once
 
 #include <atomic>
@@ -102,8 +106,11 @@ class LogWriter final : public Mailbox {
   void retry_soon();  // after a failure (W5)
   void set_fsync_policy(FsyncPolicy rule) { fsync_policy_.store(rule); }
   void set_free_least(uint64_t bytes) { disk_.set_min_free(bytes); }
-  std::string refusal(DiskUse use) const;             // as AppendOnlyLog::refusal()
-  bool is_whole() const { return is_whole_.load(); }  // as AppendOnlyLog::is_whole()
+  std::string refusal(DiskUse use) const;                     // as AppendOnlyLog::refusal()
+  bool is_whole() const { return is_whole_.load(); }          // as AppendOnlyLog::is_whole()
+  bool is_suspended() const { return is_suspended_.load(); }  // W11
+  // A suspended log begins anew when so many bytes fit. The caller then requests a compaction.
+  void set_live_bytes(uint64_t bytes) { live_bytes_.store(bytes); }
   // Calls `f` when all that was appended before is on disk. No file is made, changed or deleted
   // until it returns. An error of the disk means that it was not called.
   Status while_quiescent(const std::function<Status()>& f);
@@ -209,6 +216,7 @@ class LogWriter final : public Mailbox {
   void ask(std::function<void()> work);
   void run_requests();
   int begin_log(Beginning& beginning);
+  int begin_log_beside_data();
   void end_log(const std::string& dump);
   int write_pending_off_mark();
   Status settle(Turn turn);
@@ -234,6 +242,14 @@ class LogWriter final : public Mailbox {
   void judge_disk(const DiskReading& disk);
   void tell_loops();
 
+  // -- log_writer_suspension.cc
+  bool may_suspend() const;
+  bool is_at_limit() const;
+  void suspend();
+  void watch_suspended_log();
+  bool replace_by_empty_log();
+  void end_suspension();
+
   Server& server_;
   LogStream& stream_;
   const std::function<void()> on_failure_;
@@ -245,6 +261,8 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> sync_wanted_{false};
   std::atomic<bool> retry_wanted_{false};
   std::atomic<bool> is_whole_{true};
+  std::atomic<bool> is_suspended_{false};
+  std::atomic<uint64_t> live_bytes_{DiskReading::kUnknown};
   std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
   DiskSpace disk_;
   std::atomic<bool> reclaims_{false};
@@ -287,7 +305,7 @@ class LogWriter final : public Mailbox {
   uint64_t changed_ = 0;           // position, as in LogEnd
   uint64_t synced_ = 0;            // position
   uint64_t marked_ = 0;            // the file's size after its last empty frame
-  bool is_off_ = false;            // since turn_off()
+  bool is_off_ = false;            // since turn_off(), and while the log is suspended
   std::shared_ptr<LogTail> tail_;  // It changes under `mutex_` too. nullptr: no archive
   OffMark pending_off_mark_;
   bool disk_full_ = false;
@@ -296,6 +314,9 @@ class LogWriter final : public Mailbox {
   int64_t space_checked_ms_ = 0;
   int64_t failed_ms_ = 0;
   int64_t retry_after_ms_ = kRetryLeastMs;  // counted from failed_ms_
+  uint64_t changes_until_ = UINT64_MAX;     // position: a replica's log is suspended there (W11)
+  int64_t resumes_ms_ = 0;                  // a suspended log does not begin anew before
+  int64_t resume_pause_ms_ = 0;             // grows with each new log that has lacked room
 };
 
 }  // namespace cobnut::aof

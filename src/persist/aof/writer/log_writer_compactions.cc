@@ -130,7 +130,7 @@ bool LogWriter::write_compaction_end(uint32_t from, uint32_t marks) {
   next_.marks = marks;
   next_.flags = 0;
   last_needed_ = std::max(last_needed_, number);
-  is_whole_.store(true);
+  if (!is_suspended() && !is_whole_.exchange(true)) tell_loops();  // for WAITAOF
   skipped_before_ = 0;
   wait_with(Turn::kLent, [&] {
     name_newest(number, bytes);  // after an error the next file tries again

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/random.h"
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/writer/log_writer.h"
 
@@ -20,6 +21,7 @@ namespace {
 constexpr std::chrono::seconds kDiskMost{10};  // that somebody waits who holds all shards
 constexpr std::chrono::seconds kMarkMost{1};   // the same, for the end of a log
 constexpr char kTooSlow[] = "the disk of the data log takes too long";
+constexpr char kSuspended[] = "the data log is suspended until its disk has room for all keys";
 
 }  // namespace
 
@@ -65,6 +67,7 @@ Status LogWriter::begin_anew(std::unique_ptr<LogDirectory> directory, const File
   std::future<int> error = beginning->error.get_future();
   ask([this, beginning] {
     const int code = begin_log(*beginning);
+    if (code == 0) end_suspension();
     beginning->directory.reset();  // whoever gets the answer may open it
     beginning->error.set_value(code);
   });
@@ -110,12 +113,13 @@ int LogWriter::begin_log(Beginning& beginning) {
     disk_.open(directory_->descriptor());
     checks_space_at_ = 0;
     is_whole_.store((next_.flags & FileHeader::kBesideData) == 0);
-    is_off_ = false;
+    is_off_ = is_suspended();
     publish_written(written_);
     pending_off_mark_ = {};
     last_needed_ = file_->header().number;
     retry_after_ms_ = kRetryLeastMs;
-    server_.aof.write_ok.store(!disk_full_);  // the file was made, whatever happened before
+    // The file was made, whatever happened before.
+    server_.aof.write_ok.store(!disk_full_ && !is_suspended());
     return 0;
   }
 
@@ -126,6 +130,12 @@ int LogWriter::begin_log(Beginning& beginning) {
   invalidate_compactions();
   publish_files();
   return error;
+}
+
+int LogWriter::begin_log_beside_data() {
+  Beginning beginning;
+  beginning.first = {.flags = FileHeader::kBesideData, .log_id = secure_random()};
+  return begin_log(beginning);
 }
 
 // ---- no log
@@ -149,6 +159,10 @@ void LogWriter::end_log(const std::string& dump) {
   drop_waiting();
   disk_full_ = false;
   disk_.close();
+  if (is_suspended_.exchange(false)) {
+    is_whole_.store((next_.flags & FileHeader::kBesideData) == 0);
+    server_.aof.write_ok.store(true);
+  }
   server_.aof.failed.store(false);
   server_.write_guards.set(WriteGuard::kLog, false);
   // A log that never held everything does not count. So a mark that is there speaks of the log
@@ -175,6 +189,7 @@ int LogWriter::write_pending_off_mark() {
 
 // Brings to disk what was appended.
 Status LogWriter::settle(Turn turn) {
+  if (is_suspended()) return Error{kSuspended};
   if (is_off_) return Ok{};
   const uint64_t end = stream_.appended();
   write_waiting(turn);
@@ -210,6 +225,7 @@ void LogWriter::back_up(const std::string& name, AppendOnlyLog::Done done) {
 
 Status LogWriter::check_holds_all() const {
   if (!server_.aof.on.load()) return Error{"the data log was turned off"};
+  if (is_suspended()) return Error{kSuspended};
   if ((next_.flags & FileHeader::kBesideData) != 0 || !server_.maps.table()->refilled().empty()) {
     return Error{
         "the data log does not hold all keys yet: wait until INFO shows aof_rewrite_in_progress:0"};

@@ -69,7 +69,7 @@ void LogWriter::write_and_give_turn_back() {
   if (may_write) {
     const size_t closed = closed_.size();
     others_wrote_ |= write_frames();
-    needs_thread = closed_.size() != closed || write_error_.code != 0;
+    needs_thread = closed_.size() != closed || write_error_.code != 0 || is_at_limit();
   }
   others_stopped_ |= !may_write || !pending_.empty();
   give_turn_back();
@@ -78,7 +78,8 @@ void LogWriter::write_and_give_turn_back() {
 
 // ---- frames
 
-// True: something was written. It stops at an error, which it notes, and at kClosedFilesMax.
+// True: something was written. It stops at an error, which it notes, at kClosedFilesMax, and at a
+// replica's limit (W11).
 bool LogWriter::write_frames() {
   const uint64_t appended = stream_.appended();
   for (Chunk& chunk : reader_.take()) {
@@ -86,7 +87,7 @@ bool LogWriter::write_frames() {
     count_bytes(pending_.back(), server_.aof);
   }
   bool worked = false;
-  while (!pending_.empty() && file_ != nullptr && write_chunk(pending_.front())) {
+  while (!pending_.empty() && file_ != nullptr && !is_at_limit() && write_chunk(pending_.front())) {
     written_ = pending_.front().end;
     if (has_changes_) {
       last_needed_ = file_->header().number;
