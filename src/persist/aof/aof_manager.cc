@@ -141,7 +141,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
   Status writes = write_from(first, std::move(directory), begun.has_damage);
   RETURN_IF_ERROR(writes);
   compactor_.resume_after(begun.live_bytes, begun.has_locations);
-  compactor_.note_swap(begun.last_swap);
+  compactor_.walk().resume_after(begun.swaps);
   if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
   if (had_unlogged || (lacks_keys && begun.checkpoint))
     forget_unlogged_keys(server_.maps.in_force());
@@ -315,9 +315,8 @@ void AofManager::appended(const Effects& effects, uint32_t serial) {
     shard->keyspace.locations().note_file(LogLocation::Area::kStream, serial);
   compactor_.walk().note_changes(effects);
   for (const Effects::Change& change : effects.changes()) {
-    if (change.whole != Effects::Change::Whole::kSwapped) continue;
-    compactor_.walk().swap_databases(change.db, change.other_db);
-    compactor_.note_swap(serial);
+    if (change.whole == Effects::Change::Whole::kSwapped)
+      compactor_.walk().swap_databases(serial, change.db, change.other_db);
   }
   if (effects.moved_in().empty()) return;
   for (const Effects::Moved& moved : effects.moved_in())
@@ -346,8 +345,24 @@ void AofManager::tick() {
   const AppendOnlyLogState& aof = server_.aof;
   end_refill();
   watch_single_rewrite();
+  watch_suspension();
+  if (was_suspended_) return;
   if (!aof.on.load() || aof.compaction_runs.load() || aof.compaction_scheduled.load()) return;
   if (compactor_.is_due()) begin_generational_compaction();
+}
+
+// A suspended log has no compactions, and the log that follows it needs a full one (W11).
+void AofManager::watch_suspension() {
+  const bool is_suspended = writer_.is_suspended() && server_.aof.on.load();
+  const bool has_ended = std::exchange(was_suspended_, is_suspended) && !is_suspended;
+  if (is_suspended) {
+    compactor_.cancel();
+    server_.aof.compaction_ok.store(false);
+    writer_.set_live_bytes(compactor_.estimate_living());
+  } else if (has_ended && server_.aof.on.load() && !is_whole()) {
+    compactor_.hurry();
+    compactor_.begin();
+  }
 }
 
 // ---- maps
