@@ -87,8 +87,10 @@ bool IncomingSnapshot::move_to_memory() {
   const int memory = memfd_create("snapshot", MFD_CLOEXEC);
   if (memory < 0) return false;
   for (off_t copied = 0; copied < received_;) {
-    if (sendfile(memory, file_, &copied, static_cast<size_t>(received_ - copied)) <= 0)
-      return close(memory), false;
+    if (sendfile(memory, file_, &copied, static_cast<size_t>(received_ - copied)) <= 0) {
+      close(memory);
+      return false;
+    }
   }
   close(std::exchange(file_, memory));
   reserve_ = {};

@@ -103,7 +103,10 @@ void LogWriter::watch_suspended_log() {
 bool LogWriter::replace_by_empty_log() {
   if (begin_log_beside_data() != 0) return false;
   const uint32_t number = file_->header().number;
-  if (!write_compaction_end(number, 0)) return restart_unfinished_log(), false;
+  if (!write_compaction_end(number, 0)) {
+    restart_unfinished_log();
+    return false;
+  }
   log::warning("aof",
                "the suspended AOF is deleted to make room for a new one; until that holds all "
                "keys, a restart brings back none");
