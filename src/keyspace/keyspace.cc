@@ -148,7 +148,7 @@ static bool counts_as_hit(KeyEvent event, const Duel* duel) {
   const Duel* const duel = hand.duel();
   if (counts_as_hit(event, duel)) hand.hit(Spot::of(found.slot), event == KeyEvent::kWritten);
   if (duel != nullptr && duel->samples(position)) [[unlikely]]
-    parts_->groups.note_sampled_hit(*found.entry, position, event);
+    parts_->domains.note_sampled_hit(*found.entry, position, event);
 }
 
 // Tells the hand that may evict the key, and its duel. Readers call it too.
@@ -161,7 +161,7 @@ void Keyspace::note_hit(Found found, Position position, KeyEvent event) const {
       (policy.order != EvictionOrder::kLrm && counts_as_hit(event, policy.duel.get())))
     MapHand::note_use(Spot::of(found.slot), parts_->sweeps.tick_of(map));
   if (policy.duel != nullptr && policy.duel->samples(position)) [[unlikely]]
-    parts_->groups.note_sampled_hit(*found.entry, position, event);
+    parts_->domains.note_sampled_hit(*found.entry, position, event);
 }
 
 // Counts a use for eviction and for the statistics of maps. LFU and LRM go through the slower path
@@ -230,7 +230,8 @@ Found Keyspace::find(int db, const Key& key) {
   const Found found = live(db, key);
   if (!found) {
     stats_.misses.add(1);
-    if (!parts_->entries.only_times() && !has_maps_) parts_->groups.note_miss(kNoMap, key.position);
+    if (!parts_->entries.only_times() && !has_maps_)
+      parts_->domains.note_miss(kNoMap, key.position);
     if (is_observed_) [[unlikely]]
       notify_miss(db, key);
     return found;
@@ -310,7 +311,8 @@ void Keyspace::publish_counts(int db) {
   t.charge();
   if (found->map() != kNoMap) [[unlikely]]
     count_removal(t, found, event);
-  if (!parts_->entries.only_times()) parts_->groups.note_removal(found->map(), key.position, event);
+  if (!parts_->entries.only_times())
+    parts_->domains.note_removal(found->map(), key.position, event);
   parts_->rosters.note_removal(t, key.position, *found.entry);
   t.erase(key.position, found);
   if (parts_->wheel.is_mostly_stale()) [[unlikely]]
@@ -357,7 +359,7 @@ WriteResult Keyspace::insert_entry(int db, const Key& key, Found* found,
     return WriteResult::kNoMemory;
   }
   if (!parts_->entries.only_times())
-    parts_->groups.note_new_key(db, key.position, *found, key.bytes.size() + content.value_bytes);
+    parts_->domains.note_new_key(db, key.position, *found, key.bytes.size() + content.value_bytes);
   stats_.keys.add(1);
   parts_->rosters.note_change(t, key.position, *found->entry);
   if (stats_.keys.get() % kKeysPerLookAtSizes == 1)

@@ -411,7 +411,7 @@ class Keyspace {
  private:
   friend class TimeOverride;
   friend class Evictor;
-  friend class KeyGroups;
+  friend class KeyDomains;
   friend class ModeScope;
   friend class ReadContext;
   friend class Upkeep;

@@ -78,7 +78,7 @@ void Keyspace::drop_keys(int db) {
   stats_.dirty.add(t->keys());
   stats_.keys.add(0 - uint64_t{t->keys()});
   subtract_weights(*t);
-  parts_->groups.drop_needless();
+  parts_->domains.drop_needless();
   parts_->rosters.drop_all();
   retire_table(db);
   parts_->field_ttls.hashes[static_cast<size_t>(db)].set(0);

@@ -37,7 +37,7 @@ void Keyspace::notify_miss(int db, const Key& key) {
   if (has_maps_) {
     const MapNumber map = map_table().match(db, key.bytes);
     parts_->maps.own_stats(map).misses.add();
-    parts_->groups.note_miss(map, key.position);
+    parts_->domains.note_miss(map, key.position);
   }
   if (recorder_ == nullptr) return;
   recorder_->on_mutation(

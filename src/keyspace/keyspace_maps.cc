@@ -39,7 +39,7 @@ void Keyspace::follow_maps() {
   Eviction& eviction = parts_->eviction;
   eviction.pass_over(sets.own_hand);
   eviction.set_duel(map_table()[kNoMap].duel.get());
-  parts_->groups.drop_needless();
+  parts_->domains.drop_needless();
   parts_->rosters.drop_all();
   parts_->evictor.note_new_policies();
   const MapSet of_server = eviction.settings().order == EvictionOrder::kLfu ? ~sets.all : 0;

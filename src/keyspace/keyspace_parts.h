@@ -43,7 +43,7 @@ struct KeyspaceParts {
   RetiredTables retired{entries};
   Upkeep upkeep;
   Evictor evictor;
-  KeyGroups groups;
+  KeyDomains domains;
   ColdValues cold_values;
   FieldTtlCounts field_ttls;
 
@@ -54,7 +54,7 @@ struct KeyspaceParts {
         rosters(keyspace, *this),
         upkeep(keyspace, *this),
         evictor(keyspace, *this, sweeps),
-        groups(keyspace, *this),
+        domains(keyspace, *this),
         cold_values(keyspace, *this),
         field_ttls{.hashes = std::vector<Counter>(static_cast<size_t>(keyspace.databases())),
                    .expired = {}} {}

@@ -80,7 +80,7 @@ void Keyspace::prefetch_for_insert(int db) const {
   // Eviction reads these.
   prefetch(&parts.maps.keys_with_own_hand);
   prefetch(&parts.evictor);
-  prefetch(&parts.groups);
+  prefetch(&parts.domains);
 }
 
 void Keyspace::prefetch_members(int db, const Key& key, std::span<const Bytes> members) const {

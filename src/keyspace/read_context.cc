@@ -103,7 +103,7 @@ const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key)
   if (keyspace.may_be_sampled(key)) keyspace.sample_read(db, key, {}, now_);
   const MapNumber map = keyspace.has_maps_ ? keyspace.map_table().match(db, key.bytes) : kNoMap;
   if (keyspace.has_maps_) counters_.of_maps[map].misses.add();
-  keyspace.parts_->groups.note_miss(map, key.position);
+  keyspace.parts_->domains.note_miss(map, key.position);
 }
 
 // The clock is read after the header, and raised before the header is written. So it is never

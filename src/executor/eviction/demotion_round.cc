@@ -93,9 +93,9 @@ DemotionRound::End DemotionRound::free_bytes(Shard& held, int64_t bytes,
   return end ? *end : demote_from(held, wanted_at_bar_);
 }
 
-bool DemotionRound::take_at_bar(Shard& shard, Group group) {
+bool DemotionRound::take_at_bar(Shard& shard, Domain domain) {
   const uint64_t before = tierable_in(shard);
-  const DemoteResult demoted = shard.keyspace.cold_values().demote_at_bar(group.map);
+  const DemoteResult demoted = shard.keyspace.cold_values().demote_at_bar(domain.map);
   if (demoted == DemoteResult::kNoRoom) end_at_bar_ = end_at(server_.tier->writer.room());
   wanted_at_bar_ -= static_cast<int64_t>(before - tierable_in(shard));
   shard.keyspace.upkeep().free_piece();  // Frees part of a large value or a flushed table.
@@ -115,7 +115,7 @@ std::optional<DemotionRound::End> DemotionRound::demote_at_bar(Shard* written, i
   while (wanted_at_bar_ > 0 && !is_over()) {
     if (maps_ == 0) return std::nullopt;
     const MapNumber map =
-        largest_group(server_, maps_, true, server_.eviction_hints.largest_tiered, weigh);
+        largest_domain(server_, maps_, true, server_.eviction_hints.largest_tiered, weigh);
     const Sweeper::End end = Sweeper(server_, {map, true}, *this, with_lock).take(written);
     if (end == Sweeper::End::kNothing) return std::nullopt;
     if (end == Sweeper::End::kBusy) break;

@@ -51,7 +51,7 @@ class DemotionRound final : SweepingRound {
  private:
   bool is_over() const override { return end_at_bar_ != End::kGoesOn || time_is_up_; }
   bool is_urgent() const override { return excess() > static_cast<int64_t>(limit_ / 200); }
-  bool take_at_bar(Shard& shard, Group group) override;
+  bool take_at_bar(Shard& shard, Domain domain) override;
 
   uint64_t tierable_in(const Shard& shard) const;
   bool has_its_share(const Shard& shard) const;

@@ -60,34 +60,34 @@ bool EvictionRound::is_urgent() const {
   return excess() > static_cast<int64_t>(growth_tolerated(server_) / 2);
 }
 
-// It returns for each survey. Where several groups give, it also returns to compare them again.
-bool EvictionRound::take_at_bar(Shard& shard, Group group) {
+// It returns for each survey. Where several domains give, it also returns to compare them again.
+bool EvictionRound::take_at_bar(Shard& shard, Domain domain) {
   const uint64_t victims = victims_;
-  const Sweep& sweep = sweeps_of(shard).of(group);
+  const Sweep& sweep = sweeps_of(shard).of(domain);
   const uint64_t victims_most = server_.maps.any_evicts() ? kVictimsPerLook : UINT64_MAX;
   const EvictResult evicted = evict_from(shard, victims_most, [&](Evictor& evictor) {
     if (victims_ > victims && sweep.needs_survey()) return EvictResult::kNotYet;
     const MapTable::Sets& sets = shard.keyspace.map_table().sets();
     const MapSet giving =
         takes_limited_maps_ ? sets.evicted_last : sets.evicted_first | map_bit(kNoMap);
-    if ((giving & map_bit(group.map)) == 0) return EvictResult::kNone;  // the maps have changed
-    return evictor.evict_at_bar(group.map, spared_);
+    if ((giving & map_bit(domain.map)) == 0) return EvictResult::kNone;  // the maps have changed
+    return evictor.evict_at_bar(domain.map, spared_);
   });
   if (victims_ > victims || evicted == EvictResult::kYes) return true;
-  const bool was_long = group.map == kNoMap && evicted == EvictResult::kNotYet;
+  const bool was_long = domain.map == kNoMap && evicted == EvictResult::kNotYet;
   if (!time_is_up_ && (was_long || ++searches_ % kVictimsPerLook == 0)) look_at_clock();
   return false;
 }
 
-// The keys under the server's policy are one group, and each map with an eviction of its own is
-// another. The largest group gives, so a flood evicts itself before it empties the others.
-std::optional<MapNumber> EvictionRound::giving_group() const {
+// The keys under the server's policy are one domain, and each map with an eviction of its own is
+// another. The largest domain gives, so a flood evicts itself before it empties the others.
+std::optional<MapNumber> EvictionRound::giving_domain() const {
   if (!server_.maps.any_evicts()) return takes_limited_maps_ ? std::nullopt : std::optional(kNoMap);
   const Sweeps& sweeps = sweeps_of(*server_.shards[0]).all();
-  const MapSet groups = takes_limited_maps_ ? sweeps.evicted_last.load()
-                                            : sweeps.evicted_first.load() |
-                                                  (settings_.evicts() ? map_bit(kNoMap) : 0);
-  if (groups == 0) return std::nullopt;
+  const MapSet domains = takes_limited_maps_ ? sweeps.evicted_last.load()
+                                             : sweeps.evicted_first.load() |
+                                                   (settings_.evicts() ? map_bit(kNoMap) : 0);
+  if (domains == 0) return std::nullopt;
   const auto weigh = [&](const Shard& shard, MapNumber map) -> uint64_t {
     const ShardMaps& maps = shard.keyspace.maps();
     if (map != kNoMap)
@@ -99,9 +99,9 @@ std::optional<MapNumber> EvictionRound::giving_group() const {
     return rest;
   };
   EvictionHints& hints = server_.eviction_hints;
-  return largest_group(server_, groups, false,
-                       takes_limited_maps_ ? hints.largest_limited : hints.largest_unlimited,
-                       weigh);
+  return largest_domain(server_, domains, false,
+                        takes_limited_maps_ ? hints.largest_limited : hints.largest_unlimited,
+                        weigh);
 }
 
 void EvictionRound::run(Shard* written, const WithShardLock& with_lock) {
@@ -126,9 +126,9 @@ void EvictionRound::drop_probation(const WithShardLock& with_lock) {
 void EvictionRound::run_pass(Shard* written, const WithShardLock& with_lock) {
   auto end = Sweeper::End::kTaken;
   while (end == Sweeper::End::kTaken && !done()) {
-    const std::optional<MapNumber> group = giving_group();
-    end =
-        group ? Sweeper(server_, {*group}, *this, with_lock).take(written) : Sweeper::End::kNothing;
+    const std::optional<MapNumber> domain = giving_domain();
+    end = domain ? Sweeper(server_, {*domain}, *this, with_lock).take(written)
+                 : Sweeper::End::kNothing;
   }
   if (end == Sweeper::End::kNothing) return evict_from_fullest(with_lock);
   may_free_more_ = true;

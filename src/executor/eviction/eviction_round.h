@@ -78,10 +78,10 @@ class EvictionRound final : SweepingRound {
 
   bool is_over() const override { return done(); }
   bool is_urgent() const override;
-  bool take_at_bar(Shard& shard, Group group) override;
+  bool take_at_bar(Shard& shard, Domain domain) override;
 
   uint64_t candidates_of(const Shard& shard) const;
-  std::optional<MapNumber> giving_group() const;
+  std::optional<MapNumber> giving_domain() const;
   template <typename Evict>
   EvictResult evict_from(Shard& shard, uint64_t victims_most, const Evict& evict);
   void run_pass(Shard* written, const WithShardLock& with_lock);

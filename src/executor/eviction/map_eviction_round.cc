@@ -73,11 +73,11 @@ EvictResult MapEvictionRound::evict_once(Shard& held, const Evict& evict) {
   return evicted;
 }
 
-bool MapEvictionRound::take_at_bar(Shard& shard, Group group) {
+bool MapEvictionRound::take_at_bar(Shard& shard, Domain domain) {
   if (!may_evict_in(shard)) return false;
   const auto at_bar = [this](Evictor& evictor) { return evictor.evict_at_bar(map_, spared_); };
   if (evict_once(shard, at_bar) != EvictResult::kYes) return false;
-  const Sweep& sweep = sweeps_of(shard).of(group);
+  const Sweep& sweep = sweeps_of(shard).of(domain);
   while (!done() && !sweep.needs_survey() && evict_once(shard, at_bar) == EvictResult::kYes) {
   }
   // A large victim's memory is needed at once for the value that replaces it.

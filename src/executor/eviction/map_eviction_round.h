@@ -45,7 +45,7 @@ class MapEvictionRound final : SweepingRound {
  private:
   bool is_over() const override { return done() || is_paused_ || is_importing_; }
   bool is_urgent() const override;
-  bool take_at_bar(Shard& shard, Group group) override;
+  bool take_at_bar(Shard& shard, Domain domain) override;
 
   bool may_evict_in(const Shard& held);
   template <typename Evict>

@@ -11,11 +11,11 @@ namespace {
 
 constexpr auto kRelaxed = std::memory_order_relaxed;
 
-// So many of a group's keys are at its bar. The hand of a map reads entries, so it has to find more
-// victims among the keys that it passes. A small group gets a larger share, to save surveys.
-uint64_t keys_at_bar(Group group, uint64_t keys) {
+// So many of a domain's keys are at its bar. The hand of a map reads entries, so it has to find
+// more victims among the keys that it passes. A small domain gets a larger share, to save surveys.
+uint64_t keys_at_bar(Domain domain, uint64_t keys) {
   constexpr uint64_t kFewKeys = 32, kManyKeys = 8192;
-  const uint64_t share = group.map == kNoMap ? keys / 16 : keys / (keys < kManyKeys ? 10 : 6);
+  const uint64_t share = domain.map == kNoMap ? keys / 16 : keys / (keys < kManyKeys ? 10 : 6);
   return std::max({share, std::min(keys / 8, kFewKeys), uint64_t{1}});
 }
 
@@ -36,11 +36,11 @@ int64_t bar_in(std::vector<int64_t>& ranks, uint64_t at_bar, uint64_t keys) {
 
 // A shard counts its tierable keys only for all maps together.
 uint64_t Sweeper::keys_in(const Shard& shard) const {
-  if (group_.map == kNoMap)
+  if (domain_.map == kNoMap)
     return shard.keyspace.evictor().candidates_of_server(server_.maps.eviction());
   const ShardMaps& maps = shard.keyspace.maps();
-  if (!group_.demotes) return maps.stats(group_.map).candidates.get();
-  const uint64_t bytes = maps.stats(group_.map).tierable_bytes.get();
+  if (!domain_.demotes) return maps.stats(domain_.map).candidates.get();
+  const uint64_t bytes = maps.stats(domain_.map).tierable_bytes.get();
   const uint64_t bytes_each =
       maps.tierable_bytes.get() / std::max<uint64_t>(maps.tierable_keys.get(), 1) + 1;
   return (bytes + bytes_each - 1) / bytes_each;
@@ -52,8 +52,8 @@ bool Sweeper::take_from(Shard& shard) {
     constexpr int kSearchesMax = 8;
     for (int searches = 0; searches < kSearchesMax; searches++) {
       searches_++;
-      has_taken_ = round_.take_at_bar(held, group_) || round_.is_over();
-      if (has_taken_ || sweeps_of(held).is_swept(group_)) return;
+      has_taken_ = round_.take_at_bar(held, domain_) || round_.is_over();
+      if (has_taken_ || sweeps_of(held).is_swept(domain_)) return;
     }
   });
   return has_taken_;
@@ -65,10 +65,10 @@ bool Sweeper::take_from_lagging() {
   uint32_t index = first;
   for (; index < server_.shards.size(); index++) {
     Shard& shard = *server_.shards[index];
-    if (!sweeps_of(shard).lags(group_) || keys_in(shard) == 0) continue;
+    if (!sweeps_of(shard).lags(domain_) || keys_in(shard) == 0) continue;
     met_busy_ = false;
     take_from(shard);
-    if (!met_busy_ && (has_taken_ || sweeps_of(shard).lags(group_))) break;
+    if (!met_busy_ && (has_taken_ || sweeps_of(shard).lags(domain_))) break;
   }
   if (index != first) sweep_.next_lagging.store(index, kRelaxed);
   return has_taken_;
@@ -80,7 +80,7 @@ bool Sweeper::take_in_turn() {
   const size_t count = server_.shards.size();
   for (uint32_t passed = 0; passed < count; passed++) {
     Shard& shard = *server_.shards[(first + passed) & (count - 1)];
-    if (sweeps_of(shard).is_swept(group_) || keys_in(shard) == 0 || !take_from(shard)) continue;
+    if (sweeps_of(shard).is_swept(domain_) || keys_in(shard) == 0 || !take_from(shard)) continue;
     if (passed > 0) sweep_.next_shard.store(first + passed, kRelaxed);
     return true;
   }
@@ -88,7 +88,7 @@ bool Sweeper::take_in_turn() {
 }
 
 Ranking Sweeper::ranking_of(const Shard& held, uint64_t keys, uint64_t keys_in_rings) const {
-  if (!held.keyspace.evictor().favours_probation(group_)) return Ranking::kRecency;
+  if (!held.keyspace.evictor().favours_probation(domain_)) return Ranking::kRecency;
   return keys_in_rings > keys / 2 ? Ranking::kBesideRing : Ranking::kWithoutRing;
 }
 
@@ -121,15 +121,15 @@ bool Sweeper::survey(uint64_t widening) {
     credit %= keys * per_draw;
     if (wanted == 0) continue;
     const bool is_free = with_lock_(*shard, [&](Shard& held) {
-      if (!group_.demotes && held.keyspace.expiry_paused()) {
-        round_.take_at_bar(held, group_);  // which ends the round
+      if (!domain_.demotes && held.keyspace.expiry_paused()) {
+        round_.take_at_bar(held, domain_);  // which ends the round
         return;
       }
       if (asked == 0) sample.bar.ranking = ranking_of(held, keys, keys_in_rings);
       asked += wanted;
       sample.size_max = sample.ranks.size() + wanted;
       sample.work_max = kWorkOfShard + kWorkOfAll * wanted / size;
-      held.keyspace.evictor().add_ranks(group_, sample);
+      held.keyspace.evictor().add_ranks(domain_, sample);
     });
     if (!is_free) keys_in_busy += keys * wanted / size;
     if (is_free && asked == 0) break;
@@ -139,9 +139,9 @@ bool Sweeper::survey(uint64_t widening) {
     return true;
   }
 
-  const uint64_t at_bar = keys_at_bar(group_, keys) << widening;
+  const uint64_t at_bar = keys_at_bar(domain_, keys) << widening;
   const bool has_bar = sample.ranks.size() >= std::min(asked, kRanksLeast);
-  const uint64_t victims = keys_at_bar(group_, keys - std::min(keys, keys_in_busy)) / 2;
+  const uint64_t victims = keys_at_bar(domain_, keys - std::min(keys, keys_in_busy)) / 2;
   sweep_.begin_epoch({.bar = has_bar ? bar_in(sample.ranks, at_bar, keys) : Bar::kNone,
                       .ranking = sample.bar.ranking,
                       .keys = keys,

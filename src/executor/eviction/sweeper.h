@@ -1,5 +1,5 @@
 // Chooses the shards from which a round of evictions or demotions takes its victims. These are the
-// shards with keys at the group's bar, which the Sweeper sets by sampling all shards.
+// shards with keys at the domain's bar, which the Sweeper sets by sampling all shards.
 // keyspace/eviction/sweep.h has the rules R1 to R5.
 #pragma once
 
@@ -30,7 +30,7 @@ class SweepingRound {
   // Returns true if memory is so far above the limit that the round cannot wait for busy shards.
   virtual bool is_urgent() const = 0;
   // Takes keys at the bar from a locked shard. Returns false if one search found none.
-  virtual bool take_at_bar(Shard& shard, Group group) = 0;
+  virtual bool take_at_bar(Shard& shard, Domain domain) = 0;
 
  protected:
   ~SweepingRound() = default;
@@ -38,10 +38,10 @@ class SweepingRound {
 
 class Sweeper {
  public:
-  Sweeper(Server& server, Group group, SweepingRound& round, const WithShardLock& with_lock)
+  Sweeper(Server& server, Domain domain, SweepingRound& round, const WithShardLock& with_lock)
       : server_(server),
-        group_(group),
-        sweep_(sweeps_of(*server.shards[0]).of(group)),
+        domain_(domain),
+        sweep_(sweeps_of(*server.shards[0]).of(domain)),
         round_(round),
         with_lock_(with_lock) {}
 
@@ -62,7 +62,7 @@ class Sweeper {
   Ranking ranking_of(const Shard& held, uint64_t keys, uint64_t keys_in_rings) const;
 
   Server& server_;
-  const Group group_;
+  const Domain domain_;
   Sweep& sweep_;
   SweepingRound& round_;
   const WithShardLock& with_lock_;
@@ -70,12 +70,12 @@ class Sweeper {
   bool has_taken_ = false, met_busy_ = false;
 };
 
-// Returns the group among `maps` that has the most bytes in all shards. `maps` may include kNoMap.
-// weigh(const Shard&, MapNumber) returns a group's bytes in one shard. With many shards, most calls
-// return the cached `hint` and skip the sums.
+// Returns the domain among `maps` that has the most bytes in all shards. `maps` may include kNoMap.
+// weigh(const Shard&, MapNumber) returns a domain's bytes in one shard. With many shards, most
+// calls return the cached `hint` and skip the sums.
 template <typename Weigh>
-MapNumber largest_group(const Server& server, MapSet maps, bool demotes,
-                        std::atomic<MapNumber>& hint, Weigh weigh) {
+MapNumber largest_domain(const Server& server, MapSet maps, bool demotes,
+                         std::atomic<MapNumber>& hint, Weigh weigh) {
   if (std::has_single_bit(maps)) return static_cast<MapNumber>(std::countr_zero(maps));
   MapNumber largest = hint.load(std::memory_order_relaxed);
   if ((maps & map_bit(largest)) != 0 && fast_random() % server.shards.size() >= kSampledShards &&

@@ -31,21 +31,21 @@ DemoteResult ColdValues::demote_at_bar(MapNumber map) {
 // Three values share the cost of one search, as in eviction.
 DemoteResult ColdValues::demote_in(MapNumber map, bool is_at_bar) {
   const ShardMaps& known = parts_.maps;
-  const Group group{map, true};
+  const Domain domain{map, true};
   const uint64_t candidates = known.weight(map).tierable;
   const auto demote_victim = [&](int db, Found found, bool is_of_hand) {
     const DemoteResult demoted = demote(db, found);
-    if (demoted == DemoteResult::kYes) parts_.sweeps.count_victim(group, is_of_hand, candidates);
+    if (demoted == DemoteResult::kYes) parts_.sweeps.count_victim(domain, is_of_hand, candidates);
     return demoted;
   };
-  KeyGroups::Choice choice;
-  if (parts_.groups.follow_duel(map))
-    choice = parts_.groups.choose(map, {candidates, known.weight(map).tierable_bytes});
+  KeyDomains::Choice choice;
+  if (parts_.domains.follow_duel(map))
+    choice = parts_.domains.choose(map, {candidates, known.weight(map).tierable_bytes});
   if (choice.victim) return demote_victim(choice.table->db(), choice.victim, false);
   const size_t wanted_most = candidates >= 256 ? 3 : 1;
   MapHand::Sample sample;
   const std::span<MapHand::Candidate> coldest_first = parts_.evictor.find_in_map(
-      parts_.evictor.search_in(group, choice.ranking, is_at_bar), is_at_bar, wanted_most, sample);
+      parts_.evictor.search_in(domain, choice.ranking, is_at_bar), is_at_bar, wanted_most, sample);
   const size_t wanted = std::min(wanted_most, coldest_first.size());
   for (const MapHand::Candidate& candidate : coldest_first.first(wanted)) {
     const Table& table = *static_cast<Table*>(candidate.segment->owner);

@@ -1,5 +1,5 @@
-// The clock by which the keys of one group age (ages.h), shared by all shards (R1). It ticks in two
-// ways:
+// The clock by which the keys of one domain age (ages.h), shared by all shards (R1). It ticks in
+// two ways:
 //
 //   while keys are evicted  when the hands have taken about an eighth of the keys (sweep.h)
 //   while there is room     when an eighth of the keys is new, and no key was evicted meanwhile
@@ -74,7 +74,7 @@ class AgeClock {
   std::array<std::atomic<bool>, kGenerations> is_crowded_{};
 
   alignas(64) std::atomic<int64_t> new_keys_{0};  // New keys since the last tick or victim.
-  std::atomic<int64_t> keys_{0};                  // The group's size, as the shards have told it.
+  std::atomic<int64_t> keys_{0};                  // The domain's size, as the shards have told it.
   std::atomic<int64_t> next_ms_{0};               // Earliest time of the next tick with room.
 };
 

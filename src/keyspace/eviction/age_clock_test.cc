@@ -15,14 +15,14 @@ namespace {
 
 constexpr int64_t kMinuteOfRoomMs = 60'000, kHourOfRoomMs = 60 * kMinuteOfRoomMs;
 
-// One shard, whose keys are the server's group or the map 1.
+// One shard, whose keys are the server's domain or the map 1.
 struct CacheWithRoom : testing::MapFixture {
   static constexpr int kIdle = 1600, kInUse = 400;
 
-  CacheWithRoom(EvictionOrder its_order, MapNumber its_group, FrequencyRule rule = {})
-      : order(its_order), group(its_group) {
+  CacheWithRoom(EvictionOrder its_order, MapNumber its_domain, FrequencyRule rule = {})
+      : order(its_order), domain(its_domain) {
     keyspace.evictor().set({order, false, true, rule});
-    if (group != kNoMap) define({{.name = "*", .names_eviction = true, .order = order}});
+    if (domain != kNoMap) define({{.name = "*", .names_eviction = true, .order = order}});
     run_background();
   }
   void use(const std::string& prefix, int keys) {
@@ -40,17 +40,17 @@ struct CacheWithRoom : testing::MapFixture {
   void survey(Sweep& sweep) {
     const uint64_t keys = keyspace.stats().keys.get();
     RankSample sample{.bar = sweep.bar(), .size_max = 256, .work_max = 100'000};
-    keyspace.evictor().add_ranks({group}, sample);
+    keyspace.evictor().add_ranks({domain}, sample);
     std::ranges::sort(sample.ranks, std::greater());
     sweep.begin_epoch(
         {.bar = sample.ranks[sample.ranks.size() / 16], .keys = keys, .victims = keys / 32});
   }
   void evict(uint64_t keys) {
-    Sweep& sweep = keyspace.evictor().sweeps().of({group});
+    Sweep& sweep = keyspace.evictor().sweeps().of({domain});
     for (const uint64_t left = keyspace.stats().keys.get() - keys;
          keyspace.stats().keys.get() > left;) {
       if (sweep.claim_survey()) survey(sweep);
-      if (keyspace.evictor().evict_at_bar(group, {}) == EvictResult::kNone) sweep.ask_for_survey();
+      if (keyspace.evictor().evict_at_bar(domain, {}) == EvictResult::kNone) sweep.ask_for_survey();
     }
   }
   int lost(const std::string& prefix, int keys) {
@@ -64,16 +64,16 @@ struct CacheWithRoom : testing::MapFixture {
   }
 
   const EvictionOrder order;
-  const MapNumber group;
+  const MapNumber domain;
 };
 
 void for_caches_with_room(const std::function<void(CacheWithRoom&)>& test) {
   for (const EvictionOrder order :
        {EvictionOrder::kLru, EvictionOrder::kLfu, EvictionOrder::kLrm}) {
-    for (const MapNumber group : {kNoMap, MapNumber{1}}) {
+    for (const MapNumber domain : {kNoMap, MapNumber{1}}) {
       CAPTURE(static_cast<int>(order));
-      CAPTURE(static_cast<int>(group));
-      CacheWithRoom cache(order, group);
+      CAPTURE(static_cast<int>(domain));
+      CacheWithRoom cache(order, domain);
       test(cache);
     }
   }
@@ -147,8 +147,8 @@ TEST_CASE("room: no number of ticks makes an idle key young") {
     for_caches_with_room([ticks](CacheWithRoom& cache) {
       const auto tick = [&cache](uint32_t count) {
         const ShardSweeps& sweeps = cache.keyspace.evictor().sweeps();
-        const uint32_t end = sweeps.tick_of(cache.group) + count;
-        while (sweeps.tick_of(cache.group) != end) {
+        const uint32_t end = sweeps.tick_of(cache.domain) + count;
+        while (sweeps.tick_of(cache.domain) != end) {
           cache.pass(kMinuteOfRoomMs);
           cache.let_keys_come_and_go(50);
         }

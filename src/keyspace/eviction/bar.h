@@ -1,5 +1,5 @@
 // A key's rank says how soon it should be evicted, the highest first. The bar is the threshold for
-// eviction, that is the lowest rank that may be evicted (R2). Within one group of keys, a rank
+// eviction, that is the lowest rank that may be evicted (R2). Within one domain of keys, a rank
 // means the same in every shard (R1). sweep.h has these rules.
 #pragma once
 
@@ -26,11 +26,11 @@ struct Bar {
   int64_t rank(int64_t coldness, uint8_t tag) const { return coldness * 256 + (tag ^ salt); }
 };
 
-// Collects the ranks of evenly chosen keys of a group. A survey sets the bar from this sample.
+// Collects the ranks of evenly chosen keys of a domain. A survey sets the bar from this sample.
 struct RankSample {
   Bar bar;                // Only its ranking and its salt are used.
   size_t size_max = 0;    // Maximum size of `ranks`.
-  uint64_t work_max = 0;  // Remaining search effort, which matters if the group has few keys.
+  uint64_t work_max = 0;  // Remaining search effort, which matters if the domain has few keys.
   std::vector<int64_t> ranks;
 
   // Work to read a line and its entries. Skipping a line costs 1.

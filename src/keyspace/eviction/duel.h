@@ -1,4 +1,4 @@
-// Decides which of two eviction rules serves a group of keys better: recency (LRU) or probation
+// Decides which of two eviction rules serves a domain of keys better: recency (LRU) or probation
 // (probation.h). The idea is like set dueling in CPU caches. Probation wins on most traffic. But it
 // is much worse for keys that are written once and read a little later, as sessions are. So recency
 // is used until it has clearly lost.
@@ -36,10 +36,10 @@ enum class KeyEvent : uint8_t {
 
 class Duel {
  public:
-  // A group with at most this many keys always uses recency.
+  // A domain with at most this many keys always uses recency.
   static constexpr uint64_t kFewKeys = 128;
 
-  // `count_keys` returns the number of the group's keys in all shards. Any thread may call it.
+  // `count_keys` returns the number of the domain's keys in all shards. Any thread may call it.
   explicit Duel(std::function<uint64_t()> count_keys) : count_keys_(std::move(count_keys)) {}
 
   bool favours_probation() const { return favours_probation_.load(std::memory_order_relaxed); }
@@ -50,13 +50,13 @@ class Duel {
     if (samples(position)) [[unlikely]]
       play(event, position);
   }
-  // Counts the group's keys, and adapts the sampling rate to that number.
-  // REQUIRES: the group has to evict, so that its key count is its capacity.
+  // Counts the domain's keys, and adapts the sampling rate to that number.
+  // REQUIRES: the domain has to evict, so that its key count is its capacity.
   void fit_sample();
   bool is_fitted() const { return keys_.load(std::memory_order_relaxed) != 0; }
   // Stops sampling until the next fit_sample(). Call it when the memory limit may have changed.
   void pause();
-  // Pauses, and returns to recency. Call it when the group has had room for a while. Its keys may
+  // Pauses, and returns to recency. Call it when the domain has had room for a while. Its keys may
   // then have fallen idle, and probation would keep them at the cost of new ones.
   void start_over();
 

@@ -5,7 +5,7 @@
 // Without a bar, the hand compares neighbours. It evicts the oldest key of a line (ages.h) if that
 // is as old as the recent victims. Otherwise it evicts the oldest key of eight lines.
 //
-//   *-lru        while probation wins, keys with few uses count as older (key_groups.h)
+//   *-lru        while probation wins, keys with few uses count as older (key_domains.h)
 //   volatile-*   only keys with a deadline are candidates
 //   *-lrm        only writes are hits
 //   *-random     all keys are equally old, so the tie decides

@@ -37,7 +37,7 @@ void Evictor::note_new_policies() {
   all.own_hand.store(sets.own_hand);
   all.evicted_first.store(sets.evicted_first);
   all.evicted_last.store(sets.evicted_last);
-  for (Sweep& sweep : all.of_groups) sweep.forget_bar();
+  for (Sweep& sweep : all.of_domains) sweep.forget_bar();
 }
 
 // A survey asks thousands of shards, so one without such keys reads few cache lines.
@@ -67,40 +67,40 @@ uint64_t Evictor::bytes_of_server() const {
 }
 
 // The ring of a tiered map chooses values to demote, and no keys to evict.
-bool Evictor::favours_probation(Group group) const {
-  return parts_.maps.table()[group.map].is_tiered == group.demotes &&
-         parts_.groups.favours_probation(group.map);
+bool Evictor::favours_probation(Domain domain) const {
+  return parts_.maps.table()[domain.map].is_tiered == domain.demotes &&
+         parts_.domains.favours_probation(domain.map);
 }
 
-bool Evictor::may_have_probation() const { return parts_.groups.may_have_probation(); }
+bool Evictor::may_have_probation() const { return parts_.domains.may_have_probation(); }
 
-void Evictor::drop_probation() { parts_.groups.drop_all(); }
+void Evictor::drop_probation() { parts_.domains.drop_all(); }
 
-void Evictor::add_ranks(Group group, RankSample& sample) {
+void Evictor::add_ranks(Domain domain, RankSample& sample) {
   const uint64_t work_before = sample.work_max;
-  if (group.map == kNoMap) {
+  if (domain.map == kNoMap) {
     parts_.eviction.add_ranks(sample, candidates_of_server(settings()),
-                              parts_.rosters.for_search(group));
+                              parts_.rosters.for_search(domain));
   } else {
-    MapHand::add_ranks(search_in(group, sample.bar.ranking, false), sample);
+    MapHand::add_ranks(search_in(domain, sample.bar.ranking, false), sample);
   }
   lines_searched_ += work_before - sample.work_max;
 }
 
 // A search may end without a round, if no key may go or only spared ones are left.
-EvictResult Evictor::evict_at_bar(MapNumber group, std::span<const Position> spared) {
+EvictResult Evictor::evict_at_bar(MapNumber domain, std::span<const Position> spared) {
   EvictResult evicted = EvictResult::kNone;
-  if (group == kNoMap) {
+  if (domain == kNoMap) {
     evicted = evict_by_server_policy(spared, true);
-  } else if (parts_.maps.stats(group).candidates.get() > 0) {
-    evicted = evict_from_map(group, spared, true);
+  } else if (parts_.maps.stats(domain).candidates.get() > 0) {
+    evicted = evict_from_map(domain, spared, true);
   }
-  if (evicted == EvictResult::kNone) sweeps_.end_round({group});
+  if (evicted == EvictResult::kNone) sweeps_.end_round({domain});
   return evicted;
 }
 
-// The keys under the server's policy are one group, and each map with an eviction of its own is
-// another. The largest group gives, so a flood evicts itself before it empties the others.
+// The keys under the server's policy are one domain, and each map with an eviction of its own is
+// another. The largest domain gives, so a flood evicts itself before it empties the others.
 EvictResult Evictor::evict(std::span<const Position> spared) {
   if (!keyspace_.has_maps_) return evict_by_server_policy(spared);
   const MapTable::Sets& sets = parts_.maps.table().sets();
@@ -186,28 +186,28 @@ bool Evictor::is_large(MapNumber map) const {
          policy.max_bytes / kKeysOfMap * weight.keys > weight.bytes;
 }
 
-MapHand::Search Evictor::search_in(Group group, Ranking ranking, bool is_at_bar) const {
-  const MapNumber map = group.map;
-  Bar bar = sweeps_.of(group).bar();
+MapHand::Search Evictor::search_in(Domain domain, Ranking ranking, bool is_at_bar) const {
+  const MapNumber map = domain.map;
+  Bar bar = sweeps_.of(domain).bar();
   if (!is_at_bar || !bar.exists()) bar = {Bar::kNone, ranking, bar.salt};
   return {.segments = parts_.segments,
           .entries = parts_.entries,
           .map = map,
           .policy = parts_.maps.table()[map],
-          .candidates = group.demotes ? parts_.maps.weight(map).tierable
-                                      : parts_.maps.stats(map).candidates.get(),
+          .candidates = domain.demotes ? parts_.maps.weight(map).tierable
+                                       : parts_.maps.stats(map).candidates.get(),
           .tick = sweeps_.tick_of(map),
           .clock = sweeps_.clock_of(map),
           .bar = bar,
-          .demotes = group.demotes,
-          .roster = parts_.rosters.for_search(group)};
+          .demotes = domain.demotes,
+          .roster = parts_.rosters.for_search(domain)};
 }
 
 std::span<MapHand::Candidate> Evictor::find_in_map(const MapHand::Search& search, bool is_at_bar,
                                                    size_t wanted, MapHand::Sample& sample) {
-  const Group group{search.map, search.demotes};
+  const Domain domain{search.map, search.demotes};
   const uint64_t lines = search.lines_of_round();
-  if (is_at_bar && sweeps_.lines_to_sweep(group, lines) == 0) return {};
+  if (is_at_bar && sweeps_.lines_to_sweep(domain, lines) == 0) return {};
   MapHand& hand = parts_.hands[search.map];
   const std::span<MapHand::Candidate> found = hand.search(search, sample);
   lines_searched_ += hand.lines_of_last_search();
@@ -215,7 +215,7 @@ std::span<MapHand::Candidate> Evictor::find_in_map(const MapHand::Search& search
   const auto at_bar = static_cast<size_t>(std::ranges::count_if(
       found, [&](const MapHand::Candidate& each) { return each.rank >= search.bar.least_rank; }));
   const bool has_met_all = found.size() >= search.candidates;
-  sweeps_.count_lines(group, has_met_all ? lines : hand.lines_of_last_search(), lines,
+  sweeps_.count_lines(domain, has_met_all ? lines : hand.lines_of_last_search(), lines,
                       search.bar.exists() && at_bar > wanted);
   return found.first(at_bar);
 }
@@ -250,9 +250,9 @@ EvictResult Evictor::evict_from_map(MapNumber map, std::span<const Position> spa
     return rests ? EvictResult::kNone : evict_hot_key(map, spared);
   }
   const uint64_t candidates = parts_.maps.stats(map).candidates.get();
-  KeyGroups::Choice choice;
-  if (!parts_.maps.table()[map].is_tiered && parts_.groups.follow_duel(map))
-    choice = parts_.groups.choose(map, {candidates, parts_.maps.weight(map).bytes}, spared);
+  KeyDomains::Choice choice;
+  if (!parts_.maps.table()[map].is_tiered && parts_.domains.follow_duel(map))
+    choice = parts_.domains.choose(map, {candidates, parts_.maps.weight(map).bytes}, spared);
   if (choice.victim) {
     evict_chosen(choice);
     sweeps_.count_victim({map}, false, candidates);
@@ -303,12 +303,12 @@ EvictResult Evictor::evict_by_server_policy(std::span<const Position> spared, bo
   const EvictionSettings& rule = parts_.eviction.settings();
   if (!rule.evicts() || none_to_evict_at_.get() == changes() + 1) return EvictResult::kNone;
   note_need();
-  const bool uses_probation = parts_.groups.follow_duel(kNoMap);
+  const bool uses_probation = parts_.domains.follow_duel(kNoMap);
   if (parts_.rosters.members({}) == 0) return EvictResult::kNone;
-  const KeyGroups::Choice choice =
+  const KeyDomains::Choice choice =
       uses_probation
-          ? parts_.groups.choose(kNoMap, {candidates_of_server(rule), bytes_of_server()}, spared)
-          : KeyGroups::Choice();
+          ? parts_.domains.choose(kNoMap, {candidates_of_server(rule), bytes_of_server()}, spared)
+          : KeyDomains::Choice();
   if (choice.victim) {
     evict_chosen(choice);
     count_victim_of_server(false);
@@ -369,7 +369,7 @@ EvictResult Evictor::evict_by_hand(Eviction::Walk& walk, std::span<const Positio
   return EvictResult::kNotYet;
 }
 
-void Evictor::evict_chosen(const KeyGroups::Choice& choice) {
+void Evictor::evict_chosen(const KeyDomains::Choice& choice) {
   take_out(*choice.table, Key(choice.victim->key(), choice.position), choice.victim);
 }
 

@@ -1,6 +1,6 @@
 // Evicts keys from one shard to keep a memory limit. It chooses between the server's policy
 // (eviction.h) and the maps with a policy of their own (map_hand.h). Each of these has a hand that
-// walks over its own keys. A key that has failed its probation (key_groups.h) is evicted first.
+// walks over its own keys. A key that has failed its probation (key_domains.h) is evicted first.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -12,7 +12,7 @@
 
 #include "base/lazy.h"
 #include "keyspace/eviction/eviction.h"
-#include "keyspace/eviction/key_groups.h"
+#include "keyspace/eviction/key_domains.h"
 #include "keyspace/eviction/shard_sweeps.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/maps/map_hand.h"
@@ -35,13 +35,13 @@ class Evictor {
   // Shares the sweeps of `other`. REQUIRES: this shard has no key yet.
   void join(const Evictor& other);
   const ShardSweeps& sweeps() const { return sweeps_; }
-  // Evicts a key of the group that has reached the bar. Returns kNone if this shard has no more
+  // Evicts a key of the domain that has reached the bar. Returns kNone if this shard has no more
   // such keys in this epoch.
-  EvictResult evict_at_bar(MapNumber group, std::span<const Position> spared);
+  EvictResult evict_at_bar(MapNumber domain, std::span<const Position> spared);
   // Evicts a key that alone exceeds the map's limit. Returns false if there is none.
   bool evict_oversized(MapNumber map, std::span<const Position> spared);
-  void add_ranks(Group group, RankSample& sample);
-  bool favours_probation(Group group) const;
+  void add_ranks(Domain domain, RankSample& sample);
+  bool favours_probation(Domain domain) const;
   // Counts the work of all searches and surveys in this shard, in lines that they passed.
   uint64_t lines_searched() const { return lines_searched_; }
 
@@ -72,9 +72,9 @@ class Evictor {
   void note_new_policies();
 
   // -- ColdValues calls these too.
-  // Describes a search for the hand of a map. With `is_at_bar`, the ranking of the group's bar
+  // Describes a search for the hand of a map. With `is_at_bar`, the ranking of the domain's bar
   // replaces `ranking`. The result is valid until a key changes.
-  MapHand::Search search_in(Group group, Ranking ranking, bool is_at_bar) const;
+  MapHand::Search search_in(Domain domain, Ranking ranking, bool is_at_bar) const;
   // Runs the search and returns the evictable keys that it found, the coldest first. The caller
   // evicts at most `wanted` of them.
   std::span<MapHand::Candidate> find_in_map(const MapHand::Search& search, bool is_at_bar,
@@ -93,7 +93,7 @@ class Evictor {
   void note_need();
   void count_victim_of_server(bool is_of_hand);
   EvictResult end_search();
-  void evict_chosen(const KeyGroups::Choice& choice);
+  void evict_chosen(const KeyDomains::Choice& choice);
   void take_out(Table& table, const Key& key, const Found& found);
   uint64_t changes() const { return keyspace_.stats().dirty.get(); }
 

@@ -47,10 +47,10 @@ void Probation::push(int db, Position position, size_t bytes) {
 }
 
 // The newest keys are never due. Otherwise a large value would go for the room that it needs.
-bool Probation::is_due(GroupSize group) const {
+bool Probation::is_due(DomainSize domain) const {
   constexpr uint64_t kNewestKeys = 2, kShare = 10;
-  return count_ > kNewestKeys && (count_ * kShare > group.keys || count_ == capacity_ ||
-                                  item_bytes_ * kShare > group.bytes);
+  return count_ > kNewestKeys && (count_ * kShare > domain.keys || count_ == capacity_ ||
+                                  item_bytes_ * kShare > domain.bytes);
 }
 
 Probation::Item Probation::oldest() const {

@@ -1,9 +1,9 @@
 // Keeps new keys "on probation", so that keys which are hardly used are evicted early. One object
-// serves one group of keys (key_groups.h) in one shard. The idea is that of S3-FIFO (Yang and
+// serves one domain of keys (key_domains.h) in one shard. The idea is that of S3-FIFO (Yang and
 // others, SOSP 2023), without its main queue of all keys. There are two parts:
 //
 //   ring    A FIFO queue with the positions of the newest keys. Its oldest key is "due" while the
-//           ring has more than a tenth of the group, in keys or in bytes. A due key is evicted
+//           ring has more than a tenth of the domain, in keys or in bytes. A due key is evicted
 //           unless it has had two hits (usage.h).
 //   ghosts  One byte of the hash of each recently removed key, in buckets of four. A new key that
 //           finds its ghost skips the ring. One in 64 other keys matches a ghost by chance.
@@ -27,7 +27,7 @@
 
 namespace cobnut {
 
-struct GroupSize {
+struct DomainSize {
   uint64_t keys = 0, bytes = 0;
 };
 
@@ -59,7 +59,7 @@ class Probation {
   bool has_ring() const { return capacity_ > 0; }
   // Appends a new key. A full ring drops its oldest item first.
   void push(int db, Position position, size_t bytes);
-  bool is_due(GroupSize group) const;
+  bool is_due(DomainSize domain) const;
   // REQUIRES: the ring is not empty, for both oldest() and pop(). If is_due() was true, the ring
   // still has an item after one pop().
   Item oldest() const;

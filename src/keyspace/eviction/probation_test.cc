@@ -41,16 +41,16 @@ void play_sessions(Duel& duel, uint64_t room, KeyEvent read) {
   }
 }
 
-// A full cache in which probation has won. Its group is the server's, or the map 1.
+// A full cache in which probation has won. Its domain is the server's, or the map 1.
 struct CacheOnProbation : MapFixture {
   static constexpr uint64_t kRoom = 2000;
 
-  explicit CacheOnProbation(MapNumber its_group, bool only_expiring = false) : group(its_group) {
+  explicit CacheOnProbation(MapNumber its_domain, bool only_expiring = false) : domain(its_domain) {
     MapPolicies policies;
-    if (group != kNoMap) policies[group] = {.name = "*", .names_eviction = true};
-    policies[group].order = EvictionOrder::kLru;
-    policies[group].only_expiring = only_expiring;
-    policies[group].duel = duel;
+    if (domain != kNoMap) policies[domain] = {.name = "*", .names_eviction = true};
+    policies[domain].order = EvictionOrder::kLru;
+    policies[domain].only_expiring = only_expiring;
+    policies[domain].duel = duel;
     keyspace.evictor().set({EvictionOrder::kLru, only_expiring, true, {}});
     keyspace.set_maps(std::make_shared<const MapTable>(policies));
     flood(kRoom);
@@ -75,12 +75,12 @@ struct CacheOnProbation : MapFixture {
     return hits;
   }
 
-  const MapNumber group;
+  const MapNumber domain;
   const std::shared_ptr<Duel> duel = std::make_shared<Duel>([] { return kRoom; });
   uint64_t flooded = 0;
 };
 
-constexpr MapNumber kBothGroups[] = {kNoMap, 1};
+constexpr MapNumber kBothDomains[] = {kNoMap, 1};
 
 }  // namespace
 
@@ -145,7 +145,7 @@ TEST_CASE("duel: only reads are points, also those that a store has served") {
   }
 }
 
-TEST_CASE("duel: it follows the size of its group, and threads may play at once") {
+TEST_CASE("duel: it follows the size of its domain, and threads may play at once") {
   uint64_t room = 100;
   Duel duel([&room] { return room; });
   play_scan(duel, 3000, KeyEvent::kReadAfterLoad);
@@ -167,8 +167,8 @@ TEST_CASE("duel: a pause ends with the next eviction") {
 }
 
 TEST_CASE("probation: popular keys that nobody reads any more make way for new ones") {
-  for (const MapNumber group : kBothGroups) {
-    CacheOnProbation cache(group);
+  for (const MapNumber domain : kBothDomains) {
+    CacheOnProbation cache(domain);
     for (int batch = 0; batch < 300; batch++) {
       const std::string prefix = std::to_string(batch) + ":";
       cache.fill(prefix, 50);
@@ -181,8 +181,8 @@ TEST_CASE("probation: popular keys that nobody reads any more make way for new o
 }
 
 TEST_CASE("probation: two hits or a ghost let a key outlast a flood") {
-  for (const MapNumber group : kBothGroups) {
-    CacheOnProbation cache(group);
+  for (const MapNumber domain : kBothDomains) {
+    CacheOnProbation cache(domain);
     for (const char* prefix : {"once", "twice", "back"}) {
       cache.fill(prefix, 40);
       cache.read(prefix, 40);
@@ -198,8 +198,8 @@ TEST_CASE("probation: two hits or a ghost let a key outlast a flood") {
 }
 
 TEST_CASE("probation: the ring takes no key that sticks, is named, or lacks a required TTL") {
-  for (const MapNumber group : kBothGroups) {
-    CacheOnProbation cache(group, true);
+  for (const MapNumber domain : kBothDomains) {
+    CacheOnProbation cache(domain, true);
     cache.set("lasting");
     cache.set("named", cache.kStartMs + 1000);
     cache.set("sticks", cache.kStartMs + 1000);
@@ -214,8 +214,8 @@ TEST_CASE("probation: the ring takes no key that sticks, is named, or lacks a re
 }
 
 TEST_CASE("probation: a key that is deleted and written again does not go for its old item") {
-  for (const MapNumber group : kBothGroups) {
-    CacheOnProbation cache(group);
+  for (const MapNumber domain : kBothDomains) {
+    CacheOnProbation cache(domain);
     for (int i = 0; i < 500; i++) {
       cache.set("lock");
       cache.flood(2);
@@ -226,8 +226,8 @@ TEST_CASE("probation: a key that is deleted and written again does not go for it
 }
 
 TEST_CASE("probation: items of swapped and flushed databases are passed over") {
-  for (const MapNumber group : kBothGroups) {
-    CacheOnProbation cache(group);
+  for (const MapNumber domain : kBothDomains) {
+    CacheOnProbation cache(domain);
     cache.fill("flushed", 50, 1);
     cache.keyspace.flush(1);
     cache.keyspace.swap(0, 1);
@@ -238,8 +238,8 @@ TEST_CASE("probation: items of swapped and flushed databases are passed over") {
 }
 
 TEST_CASE("probation: recency returns after a time with room") {
-  for (const MapNumber group : kBothGroups) {
-    CacheOnProbation cache(group);
+  for (const MapNumber domain : kBothDomains) {
+    CacheOnProbation cache(domain);
     cache.pass(1000);
     cache.fill("session", 400);
     CHECK(!cache.duel->favours_probation());

@@ -23,7 +23,7 @@ uint64_t roster_item(const Table& table, Position position) {
 
 // ---- one roster
 
-Roster::Roster(Group group, const ShardRosters& owner) : owner_(owner), group_(group) {
+Roster::Roster(Domain domain, const ShardRosters& owner) : owner_(owner), domain_(domain) {
   owner_.parts_.table_bytes += kRosterNodeBytes;
   resize(kRosterSlotsMin);
 }
@@ -63,7 +63,7 @@ void Roster::add(const Table& table, Position position) {
 
 bool Roster::lists_twin_of(const Table& table, Position position, const Entry& entry) const {
   const auto is_listed_twin = [&](const Entry& other) {
-    return other.key() != entry.key() && owner_.is_member(group_, other);
+    return other.key() != entry.key() && owner_.is_member(domain_, other);
   };
   const Spot spot = table.place_of(position & kPlacingMask, std::cref(is_listed_twin)).second;
   return spot && is_listed_twin(*table.found_at(spot).entry);
@@ -87,7 +87,7 @@ Roster::Member Roster::at(uint32_t slot) const {
   const uint64_t item = items_[slot];
   if (item == kFreeRosterSlot) return {};
   const Table& table = *owner_.parts_.table_by_id[item_table(item)];
-  const auto is_member = [this](const Entry& entry) { return owner_.is_member(group_, entry); };
+  const auto is_member = [this](const Entry& entry) { return owner_.is_member(domain_, entry); };
   const auto [segment, spot] = table.place_of(item_start(item), is_member);
   DEBUG_ASSERT(spot && is_member(*table.found_at(spot).entry));
   return {segment, spot};
@@ -105,7 +105,7 @@ bool Roster::advance() {
   return hand_ == 0;
 }
 
-// ---- which groups have a roster
+// ---- which domains have a roster
 
 uint64_t ShardRosters::expiring_in_tables() const {
   uint64_t keys = 0;
@@ -115,49 +115,50 @@ uint64_t ShardRosters::expiring_in_tables() const {
   return keys;
 }
 
-uint64_t ShardRosters::members(Group group) const {
+uint64_t ShardRosters::members(Domain domain) const {
   const ShardMaps& maps = parts_.maps;
-  if (group.demotes) return maps.weight(group.map).tierable;
-  if (group.map != kNoMap) return maps.stats(group.map).candidates.get();
+  if (domain.demotes) return maps.weight(domain.map).tierable;
+  if (domain.map != kNoMap) return maps.stats(domain.map).candidates.get();
   if (parts_.eviction.settings().only_expiring)
     return expiring_in_tables() - maps.expiring_with_own_hand.get();
   return keyspace_.stats().keys.get() - maps.keys_with_own_hand.get();
 }
 
 // The lookup of a member costs about as much as reading 8 entries, or as passing 8 lines with 8
-// keys each. A roster stays until its group has twice the share at which it began.
-bool ShardRosters::is_small(Group group) const {
+// keys each. A roster stays until its domain has twice the share at which it began.
+bool ShardRosters::is_small(Domain domain) const {
   constexpr uint64_t kEntriesPerMember = 8, kKeysPerMember = 64;
   constexpr uint64_t kMembersMax = 3 << 16;  // They fill 2 MiB, so a resize takes milliseconds.
-  const uint64_t count = members(group), keys = keyspace_.stats().keys.get();
+  const uint64_t count = members(domain), keys = keyspace_.stats().keys.get();
   uint64_t entries = keys;  // A round over the table would read so many.
-  if (group.demotes) entries -= parts_.maps.weight(group.map).cold;
-  if (group.map == kNoMap && parts_.eviction.settings().only_expiring)
+  if (domain.demotes) entries -= parts_.maps.weight(domain.map).cold;
+  if (domain.map == kNoMap && parts_.eviction.settings().only_expiring)
     entries = count + parts_.maps.expiring_with_own_hand.get();
   const uint64_t most =
       std::min(std::max(entries / kEntriesPerMember, keys / kKeysPerMember), kMembersMax / 2);
-  return count <= (keeps(group) ? 2 * most : most);
+  return count <= (keeps(domain) ? 2 * most : most);
 }
 
-Roster* ShardRosters::find(Group group) {
+Roster* ShardRosters::find(Domain domain) {
   for (Roster& roster : rosters_) {
-    if (roster.group_.index() == group.index()) return &roster;
+    if (roster.domain_.index() == domain.index()) return &roster;
   }
   return nullptr;
 }
 
-Roster& ShardRosters::begin(Group group) {
-  kept_ |= bit_of(group);
-  return rosters_.emplace_front(group, *this);
+Roster& ShardRosters::begin(Domain domain) {
+  kept_ |= bit_of(domain);
+  return rosters_.emplace_front(domain, *this);
 }
 
-void ShardRosters::release(Group group) {
-  rosters_.remove_if([&](const Roster& roster) { return roster.group_.index() == group.index(); });
+void ShardRosters::release(Domain domain) {
+  rosters_.remove_if(
+      [&](const Roster& roster) { return roster.domain_.index() == domain.index(); });
 }
 
-void ShardRosters::drop(Group group) {
-  kept_ &= ~bit_of(group);
-  release(group);
+void ShardRosters::drop(Domain domain) {
+  kept_ &= ~bit_of(domain);
+  release(domain);
 }
 
 void ShardRosters::drop_all() {
@@ -166,30 +167,30 @@ void ShardRosters::drop_all() {
 }
 
 // Most caches may evict every key. Their searches take only this test.
-Roster* ShardRosters::for_search(Group group) {
-  const bool has_all_keys = group.map == kNoMap && !parts_.eviction.settings().only_expiring &&
+Roster* ShardRosters::for_search(Domain domain) {
+  const bool has_all_keys = domain.map == kNoMap && !parts_.eviction.settings().only_expiring &&
                             parts_.maps.keys_with_own_hand.get() == 0;
-  return has_all_keys && !any() ? nullptr : prepare_search(group);
+  return has_all_keys && !any() ? nullptr : prepare_search(domain);
 }
 
-[[gnu::noinline]] Roster* ShardRosters::prepare_search(Group group) {
-  if (!is_small(group) || parts_.maps.is_reassigning()) {
-    if (keeps(group)) drop(group);
+[[gnu::noinline]] Roster* ShardRosters::prepare_search(Domain domain) {
+  if (!is_small(domain) || parts_.maps.is_reassigning()) {
+    if (keeps(domain)) drop(domain);
     return nullptr;
   }
-  Roster* const roster = keeps(group) ? find(group) : &begin(group);
+  Roster* const roster = keeps(domain) ? find(domain) : &begin(domain);
   if (roster == nullptr || roster->is_complete_) return roster;
   fill_some(*roster);
   if (!roster->is_complete_) return nullptr;
   if (roster->size() > 0) return roster;
-  release(group);
+  release(domain);
   return nullptr;
 }
 
-// The walk ends early when it has found as many members as the group counts.
+// The walk ends early when it has found as many members as the domain counts.
 void ShardRosters::fill_some(Roster& roster) {
   constexpr uint32_t kSegmentsPerStep = 8;  // at most 7,360 keys
-  const uint64_t wanted = members(roster.group_);
+  const uint64_t wanted = members(roster.domain_);
   const Position first = Position{keyspace_.first_slot()} << kHashBits;
   const auto has_all = [&] {
     return roster.size() >= wanted || roster.walk_table_ >= parts_.table_by_id.size();
@@ -197,7 +198,7 @@ void ShardRosters::fill_some(Roster& roster) {
   for (uint32_t steps = 0; steps < kSegmentsPerStep && !has_all(); steps++) {
     const Table* const table = parts_.table_by_id[roster.walk_table_];
     const auto add_member = [&](Found found) {
-      if (is_member(roster.group_, *found.entry))
+      if (is_member(roster.domain_, *found.entry))
         roster.add(*table, parts_.entries.position_of(*found.slot));
     };
     const Position from = std::max(roster.walk_from_, first);
@@ -209,15 +210,15 @@ void ShardRosters::fill_some(Roster& roster) {
 
 // ---- which keys are members
 
-MapNumber ShardRosters::group_of(const Entry& entry) const {
+MapNumber ShardRosters::domain_of(const Entry& entry) const {
   return (parts_.maps.table().sets().own_hand & map_bit(entry.map())) != 0 ? entry.map() : kNoMap;
 }
 
-bool ShardRosters::is_member(Group group, const Entry& entry) const {
-  if (group_of(entry) != group.map) return false;
-  if (group.demotes) return parts_.entries.is_tierable(entry);
-  const MapPolicy& policy = parts_.maps.table()[group.map];
-  const EvictionSettings rule = group.map == kNoMap
+bool ShardRosters::is_member(Domain domain, const Entry& entry) const {
+  if (domain_of(entry) != domain.map) return false;
+  if (domain.demotes) return parts_.entries.is_tierable(entry);
+  const MapPolicy& policy = parts_.maps.table()[domain.map];
+  const EvictionSettings rule = domain.map == kNoMap
                                     ? parts_.eviction.settings()
                                     : EvictionSettings{policy.order, policy.only_expiring};
   return rule.evicts() && !entry.is_sticky() && (!rule.only_expiring || entry.has_expiry());
@@ -228,33 +229,34 @@ void ShardRosters::note_change(const Table& table, const Found& found) {
 }
 
 void ShardRosters::update(const Table& table, Position position, const Entry& entry, bool exists) {
-  const MapNumber map = group_of(entry);
-  for (const Group group : {Group{map, false}, Group{map, true}}) {
-    if (!keeps(group)) continue;
-    if (exists && is_member(group, entry)) {
-      add(group, table, position);
+  const MapNumber map = domain_of(entry);
+  for (const Domain domain : {Domain{map, false}, Domain{map, true}}) {
+    if (!keeps(domain)) continue;
+    if (exists && is_member(domain, entry)) {
+      add(domain, table, position);
     } else {
-      remove(group, table, position, entry);
+      remove(domain, table, position, entry);
     }
   }
 }
 
-// A group may grow without evicting, so no search would notice that it is no longer small.
-void ShardRosters::add(Group group, const Table& table, Position position) {
-  if (!is_small(group)) return drop(group);
-  Roster* roster = find(group);
+// A domain may grow without evicting, so no search would notice that it is no longer small.
+void ShardRosters::add(Domain domain, const Table& table, Position position) {
+  if (!is_small(domain)) return drop(domain);
+  Roster* roster = find(domain);
   if (roster == nullptr) {
-    roster = &begin(group);
+    roster = &begin(domain);
     roster->is_complete_ = true;
   }
   roster->add(table, position);
 }
 
-void ShardRosters::remove(Group group, const Table& table, Position position, const Entry& entry) {
-  Roster* const roster = find(group);
+void ShardRosters::remove(Domain domain, const Table& table, Position position,
+                          const Entry& entry) {
+  Roster* const roster = find(domain);
   if (roster == nullptr) return;
   roster->remove(table, position, entry);
-  if (roster->size() == 0 && roster->is_complete_) release(group);
+  if (roster->size() == 0 && roster->is_complete_) release(domain);
 }
 
 }  // namespace cobnut

@@ -1,10 +1,10 @@
-// Lists the keys of a group (sweep.h) that is a small share of a shard. The group's hand and its
+// Lists the keys of a domain (sweep.h) that is a small share of a shard. The domain's hand and its
 // surveys then walk over this "roster", and not over the hash table. So the cost of a victim does
-// not depend on the other keys. A "member" is a key that the group's policy may evict or demote.
+// not depend on the other keys. A "member" is a key that the domain's policy may evict or demote.
 //
 // Invariants:
-// - Only a search for a victim begins a roster. A group that never evicts has none.
-// - A roster is dropped when its group is no longer small, when the policies or the maps change,
+// - Only a search for a victim begins a roster. A domain that never evicts has none.
+// - A roster is dropped when its domain is no longer small, when the policies or the maps change,
 //   and at a flush. The hand then walks over the table again, and may begin a new roster.
 // - From its beginning, a roster hears of every key that becomes a member or stops being one. So it
 //   never lists another key. Each search adds the older members of a few segments, and no hand uses
@@ -40,7 +40,7 @@ class Table;
 class Roster {
  public:
   // The memory counts as that of the shard's tables while this object lives.
-  Roster(Group group, const ShardRosters& owner);
+  Roster(Domain domain, const ShardRosters& owner);
   ~Roster();
   Roster(const Roster&) = delete;
   Roster& operator=(const Roster&) = delete;
@@ -74,7 +74,7 @@ class Roster {
   // The walk that adds the older members continues in this table, at this position.
   uint32_t walk_table_ = 0;
   Position walk_from_ = 0;
-  const Group group_;
+  const Domain domain_;
   bool is_complete_ = false;
 };
 
@@ -97,35 +97,35 @@ class ShardRosters {
   void drop_all();
 
   // -- Eviction calls these.
-  // Returns the number of members. For the server's group it may also count sticky keys.
-  uint64_t members(Group group) const;
+  // Returns the number of members. For the server's domain it may also count sticky keys.
+  uint64_t members(Domain domain) const;
   // Returns the roster that the next search is to walk over, or nullptr for the table. It begins,
   // fills or drops the roster as needed. The result is valid until a key changes.
-  Roster* for_search(Group group);
+  Roster* for_search(Domain domain);
 
  private:
   friend class Roster;
 
-  static_assert(Group::kCount <= 64);
-  static uint64_t bit_of(Group group) { return uint64_t{1} << group.index(); }
+  static_assert(Domain::kCount <= 64);
+  static uint64_t bit_of(Domain domain) { return uint64_t{1} << domain.index(); }
 
   bool any() const { return kept_ != 0; }
-  bool keeps(Group group) const { return (kept_ & bit_of(group)) != 0; }
+  bool keeps(Domain domain) const { return (kept_ & bit_of(domain)) != 0; }
   uint64_t expiring_in_tables() const;
-  bool is_small(Group group) const;
-  MapNumber group_of(const Entry& entry) const;
-  bool is_member(Group group, const Entry& entry) const;
-  Roster* prepare_search(Group group);
-  Roster* find(Group group);
-  Roster& begin(Group group);
-  void release(Group group);
-  void drop(Group group);
+  bool is_small(Domain domain) const;
+  MapNumber domain_of(const Entry& entry) const;
+  bool is_member(Domain domain, const Entry& entry) const;
+  Roster* prepare_search(Domain domain);
+  Roster* find(Domain domain);
+  Roster& begin(Domain domain);
+  void release(Domain domain);
+  void drop(Domain domain);
   void fill_some(Roster& roster);
   void update(const Table& table, Position position, const Entry& entry, bool exists);
-  void add(Group group, const Table& table, Position position);
-  void remove(Group group, const Table& table, Position position, const Entry& entry);
+  void add(Domain domain, const Table& table, Position position);
+  void remove(Domain domain, const Table& table, Position position, const Entry& entry);
 
-  // A bit for each group that has a roster. If `rosters_` lacks it, it is complete and empty.
+  // A bit for each domain that has a roster. If `rosters_` lacks it, it is complete and empty.
   uint64_t kept_ = 0;
   std::forward_list<Roster> rosters_;
   Keyspace& keyspace_;

@@ -1,4 +1,4 @@
-// Rosters follow every change of a small group, and removed keys give all their memory back.
+// Rosters follow every change of a small domain, and removed keys give all their memory back.
 #include "keyspace/eviction/roster.h"
 
 #include <doctest/doctest.h>
@@ -143,7 +143,7 @@ TEST_CASE("roster: a flush and a new policy begin it anew") {
   CHECK(store.evict());
 }
 
-TEST_CASE("roster: it counts as used memory, and goes when its group grows") {
+TEST_CASE("roster: it counts as used memory, and goes when its domain grows") {
   FewTtls listed(false), plain(false);
   listed.complete_roster();
   const auto add_to_both = [&](int first, int end) {

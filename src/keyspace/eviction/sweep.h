@@ -1,4 +1,4 @@
-// Holds the state that all shards share to evict from one group of keys. That is a clock for the
+// Holds the state that all shards share to evict from one domain of keys. That is a clock for the
 // ages, the bar (bar.h), and the pace of the hands. keyspace/README.md describes the surveys and
 // the choice of a shard.
 //
@@ -33,9 +33,9 @@
 
 namespace cobnut {
 
-// Identifies the keys among which one hand chooses. A map with a hand of its own is one group, and
-// kNoMap stands for all other keys. The values that a tiered map could demote are a further group.
-struct Group {
+// Identifies the keys among which one hand chooses. A map with a hand of its own is one domain, and
+// kNoMap stands for all other keys. The values that a tiered map could demote are a further domain.
+struct Domain {
   MapNumber map = kNoMap;
   bool demotes = false;
 
@@ -49,7 +49,7 @@ class alignas(64) Sweep {
   struct Survey {
     int64_t bar = Bar::kNone;
     Ranking ranking = Ranking::kRecency;
-    uint64_t keys = 0;     // Number of keys in the group.
+    uint64_t keys = 0;     // Number of keys in the domain.
     uint64_t victims = 0;  // Number of victims after which the next survey is due.
     size_t shards = 1;
   };
@@ -60,16 +60,16 @@ class alignas(64) Sweep {
   void forget_bar();  // Call it when the policy may have changed.
 
   uint32_t epoch() const { return epoch_.load(kRelaxed); }
-  uint64_t keys() const { return keys_.load(kRelaxed); }  // The group's size at the last survey.
+  uint64_t keys() const { return keys_.load(kRelaxed); }  // The domain's size at the last survey.
   Bar bar() const { return {bar_.load(kRelaxed), ranking_.load(kRelaxed), salt()}; }
   uint8_t salt() const { return static_cast<uint8_t>(period() * 0x9e3779b9 >> 24); }
 
-  // -- A period ends when the hands have evicted about an eighth of the group's keys.
+  // -- A period ends when the hands have evicted about an eighth of the domain's keys.
   uint32_t period() const { return period_.load(kRelaxed); }
   // A shard reports its victims and its new keys in batches of this size.
   uint32_t batch() const { return batch_.load(kRelaxed); }
   // Counts victims, and returns true if that ends a period. `of_hands` of them were chosen by a
-  // hand. `keys_least` is a lower bound for the group's size, in case no survey has counted it.
+  // hand. `keys_least` is a lower bound for the domain's size, in case no survey has counted it.
   bool add_victims(uint32_t victims, uint32_t of_hands, uint64_t keys_least);
   // Notes that a victim is needed now. If none was needed for kRestMs, `clock` ticks, at most
   // `rests_per_tick` times between two regular ticks. After kLongRestMs, the counts of LFU may have
@@ -107,7 +107,7 @@ class alignas(64) Sweep {
 };
 
 struct Sweeps {
-  std::array<Sweep, Group::kCount> of_groups;
+  std::array<Sweep, Domain::kCount> of_domains;
   // The clock of each map's ages. Each hit reads one (R1).
   std::array<AgeClock, kMapNumbers> clocks;
   // These copy the fields of MapTable::Sets, for threads that hold no shard.

@@ -1,4 +1,4 @@
-// Which keys a map evicts, and which group of keys gives first at maxmemory.
+// Which keys a map evicts, and which domain of keys gives first at maxmemory.
 #include "keyspace/maps/map_hand.h"
 
 #include <doctest/doctest.h>
@@ -163,7 +163,7 @@ TEST_CASE("map hand: a key that another map has taken over is not evicted for th
   CHECK(store.keys_of(2) == 30);
 }
 
-TEST_CASE("at maxmemory the largest group without a limit gives first") {
+TEST_CASE("at maxmemory the largest domain without a limit gives first") {
   using enum EvictionOrder;
   MapFixture store({evicting_map(kLru, "own:*", 0), evicting_map(kLru, "limited:*"),
                     evicting_map(kNone, "never:*", 0)});

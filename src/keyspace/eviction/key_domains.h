@@ -1,8 +1,8 @@
-// Applies probation (probation.h) to the keys of one shard. A "group" is a set of keys that compete
-// for eviction. Each map that evicts by itself (MapPolicy::has_own_hand) is a group, and all other
-// keys form the group kNoMap. A group under an LRU policy has a Duel (duel.h), which all shards
-// share. While probation wins that duel, each shard that evicts from the group keeps a Probation
-// for it. In a tiered map, the Probation chooses the values that move to the SSD.
+// Applies probation (probation.h) to the keys of one shard. A "domain" is a set of keys that
+// compete for eviction. Each map that evicts by itself (MapPolicy::has_own_hand) is a domain, and
+// all other keys form the domain kNoMap. A domain under an LRU policy has a Duel (duel.h), which
+// all shards share. While probation wins that duel, each shard that evicts from the domain keeps a
+// Probation for it. In a tiered map, the Probation chooses the values that move to the SSD.
 //
 // Owner: the thread that holds the shard. Readers may call note_miss() and note_sampled_hit().
 #pragma once
@@ -21,9 +21,9 @@ namespace cobnut {
 
 class Duel;
 
-class KeyGroups {
+class KeyDomains {
  public:
-  KeyGroups(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
+  KeyDomains(Keyspace& keyspace, KeyspaceParts& parts) : keyspace_(keyspace), parts_(parts) {}
 
   // -- calls from Keyspace
   void note_new_key(int db, Position position, Found found, size_t bytes);
@@ -41,31 +41,31 @@ class KeyGroups {
     Table* table = nullptr;
     Position position = 0;
   };
-  // Call this when the group has to evict a key. Returns true if probation is winning the duel, in
+  // Call this when the domain has to evict a key. Returns true if probation is winning the duel, in
   // which case the caller calls choose() next.
-  bool follow_duel(MapNumber group);
+  bool follow_duel(MapNumber domain);
   // Looks for a key that has failed its probation. `size.keys` counts only the keys that may be
   // evicted. `spared` holds the sorted positions of keys that must not be chosen.
-  Choice choose(MapNumber group, GroupSize size, std::span<const Position> spared = {});
-  bool favours_probation(MapNumber group) const;
+  Choice choose(MapNumber domain, DomainSize size, std::span<const Position> spared = {});
+  bool favours_probation(MapNumber domain) const;
   bool may_have_probation() const { return may_have_probation_.load(std::memory_order_relaxed); }
   void drop_all();
 
  private:
-  MapNumber group_of(MapNumber map) const;
-  Duel* duel_of(MapNumber group) const;
-  Group ring_group(MapNumber group) const;
-  Probation* probation_of(MapNumber group) const {
-    return group < probations_.size() ? probations_[group].get() : nullptr;
+  MapNumber domain_of(MapNumber map) const;
+  Duel* duel_of(MapNumber domain) const;
+  Domain ring_domain(MapNumber domain) const;
+  Probation* probation_of(MapNumber domain) const {
+    return domain < probations_.size() ? probations_[domain].get() : nullptr;
   }
-  uint64_t keys_at_most(MapNumber group) const;
-  Probation& fit_probation(MapNumber group, uint64_t keys);
-  bool may_go(MapNumber group, const Entry& entry) const;
-  Choice choose_in_ring(MapNumber group, GroupSize size, std::span<const Position> spared);
+  uint64_t keys_at_most(MapNumber domain) const;
+  Probation& fit_probation(MapNumber domain, uint64_t keys);
+  bool may_go(MapNumber domain, const Entry& entry) const;
+  Choice choose_in_ring(MapNumber domain, DomainSize size, std::span<const Position> spared);
 
   Keyspace& keyspace_;
   KeyspaceParts& parts_;
-  std::vector<std::unique_ptr<Probation>> probations_;  // indexed by group
+  std::vector<std::unique_ptr<Probation>> probations_;  // indexed by domain
   std::atomic<bool> may_have_probation_{false};         // any thread reads it
 };
 
