@@ -24,7 +24,7 @@
 #include "command_api/changes/record_content.h"
 #include "io/loop.h"
 #include "replication/backup_hooks.h"
-#include "replication/failover_state.h"
+#include "replication/failover_command.h"
 #include "replication/master/change_sender.h"
 #include "replication/master/inline_sender.h"
 #include "replication/replica/local_expiry.h"
@@ -211,7 +211,7 @@ class Replicator final : public Replication,
   std::atomic<int64_t> stops_at_ms_{0};
   mutable Mutex mutex_;
   ReplicationStats stats_ GUARDED_BY(mutex_);
-  FailoverState failover_ GUARDED_BY(mutex_);
+  FailoverCommand failover_ GUARDED_BY(mutex_);
   std::optional<ReplicationCheckpoint> last_checkpoint_
       GUARDED_BY(mutex_);  // a master's offset at shutdown, set by note_end()
   // Whether a replica's keys match replication id stats_.id at the applier's offset, which a

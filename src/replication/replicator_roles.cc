@@ -196,8 +196,8 @@ Bytes Replicator::hand_over(const FailoverRequest& failover) {
   DEBUG_ASSERT(server_.shards.are_all_held());
   if (server_.replication.is_replica.load()) return err::kFailoverOnReplica;
   const MutexLock lock(mutex_);
-  if (failover_.state() != FailoverState::State::kNone) return err::kFailoverRuns;
-  const Bytes refused = FailoverState::refusal(failover, stats_.replicas);
+  if (failover_.state() != FailoverCommand::State::kNone) return err::kFailoverRuns;
+  const Bytes refused = FailoverCommand::refusal(failover, stats_.replicas);
   if (!refused.empty()) return refused;
   failover_.begin(failover, monotonic_clock_ms());
   server_.pauses.begin(PauseReason::kFailover);
@@ -209,7 +209,7 @@ Bytes Replicator::abort_failover() {
   DEBUG_ASSERT(server_.shards.are_all_held());
   {
     const MutexLock lock(mutex_);
-    if (failover_.state() == FailoverState::State::kNone) return err::kFailoverNone;
+    if (failover_.state() == FailoverCommand::State::kNone) return err::kFailoverNone;
   }
   end_failover();
   return {};
@@ -222,7 +222,7 @@ void Replicator::end_failover() {
   bool begun = false;
   {
     const MutexLock lock(mutex_);
-    begun = failover_.state() == FailoverState::State::kHandsOver;
+    begun = failover_.state() == FailoverCommand::State::kHandsOver;
     failover_.end();
   }
   if (begun) {
@@ -249,7 +249,7 @@ void Replicator::advance_failover(int64_t now_ms) {
     post_with_all_shards(server_, [this, to = *chosen] {
       {
         const MutexLock lock(mutex_);
-        if (failover_.state() != FailoverState::State::kHandsOver) return;  // ABORT came first
+        if (failover_.state() != FailoverCommand::State::kHandsOver) return;  // ABORT came first
       }
       follow({.host = to.address, .port = to.port, .takes_over = true});
     });

@@ -37,7 +37,7 @@ set(WARM
     "persist/aof/compactor/(compactor|file_choice|kept_files|log_verify|unlogged_maps)"
     "persist/aof/(files/(log_files|off_mark)|aof_manager|writer/log_writer_)"
     "server_state/(cluster_cursor|compression|group_records|maps|memory_curves|side_data|slot_migrations|stores|users)"
-    "replication/(failover_state|listed_peer|master/replica|replicator)"
+    "replication/(failover_command|listed_peer|master/replica|replicator)"
     "replication/replica/(incoming_snapshot|master_link|snapshot_loader)"
     "store/")
 

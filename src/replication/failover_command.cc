@@ -1,17 +1,17 @@
-#include "replication/failover_state.h"
+#include "replication/failover_command.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace cobnut::replication {
 
-bool FailoverState::is_meant(const FailoverRequest& failover, const ReplicaStats& replica) {
+bool FailoverCommand::is_meant(const FailoverRequest& failover, const ReplicaStats& replica) {
   return failover.host.empty() ||
          (replica.address == failover.host && replica.port == failover.port);
 }
 
-Bytes FailoverState::refusal(const FailoverRequest& failover,
-                             const std::vector<ReplicaStats>& replicas) {
+Bytes FailoverCommand::refusal(const FailoverRequest& failover,
+                               const std::vector<ReplicaStats>& replicas) {
   if (replicas.empty()) return err::kFailoverNoReplicas;
   if (failover.force && (failover.timeout_ms == 0 || failover.host.empty()))
     return err::kFailoverForce;
@@ -22,14 +22,14 @@ Bytes FailoverState::refusal(const FailoverRequest& failover,
   return is_online ? Bytes() : err::kFailoverNotOnline;
 }
 
-void FailoverState::begin(FailoverRequest failover, int64_t now_ms) {
+void FailoverCommand::begin(FailoverRequest failover, int64_t now_ms) {
   state_ = State::kWaits;
   request_ = std::move(failover);
   until_ms_ = request_.timeout_ms == 0 ? INT64_MAX : now_ms + request_.timeout_ms;
 }
 
-std::optional<ReplicaStats> FailoverState::choose(const std::vector<ReplicaStats>& replicas,
-                                                  int64_t offset, int64_t now_ms) {
+std::optional<ReplicaStats> FailoverCommand::choose(const std::vector<ReplicaStats>& replicas,
+                                                    int64_t offset, int64_t now_ms) {
   if (state_ != State::kWaits) return std::nullopt;
   const bool forces = request_.force && now_ms >= until_ms_;
   for (const ReplicaStats& replica : replicas) {

@@ -17,7 +17,7 @@
 
 namespace cobnut::replication {
 
-class FailoverState {
+class FailoverCommand {
  public:
   enum class State : uint8_t { kNone, kWaits, kHandsOver };
   State state() const { return state_; }

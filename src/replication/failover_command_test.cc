@@ -1,4 +1,4 @@
-#include "replication/failover_state.h"
+#include "replication/failover_command.h"
 
 #include <doctest/doctest.h>
 
@@ -10,19 +10,19 @@ ReplicaStats replica(const char* address, int64_t offset) {
 }
 
 TEST_CASE("the first replica that has everything takes over") {
-  FailoverState handover;
+  FailoverCommand handover;
   handover.begin({}, 0);
   const std::vector<ReplicaStats> behind = {replica("a", 5), replica("b", 7)};
   CHECK(!handover.choose(behind, 9, 1));
   CHECK(!handover.is_late(1'000'000));
   CHECK(handover.choose(behind, 7, 1)->address == "b");
-  CHECK(handover.state() == FailoverState::State::kHandsOver);
+  CHECK(handover.state() == FailoverCommand::State::kHandsOver);
   CHECK(!handover.choose(behind, 7, 2));
 }
 
 TEST_CASE("one that is named, and only by force before it has everything") {
   const std::vector<ReplicaStats> both = {replica("a", 7), replica("b", 5)};
-  FailoverState handover;
+  FailoverCommand handover;
   FailoverRequest failover{.host = "b", .port = 7001, .timeout_ms = 100};
   handover.begin(failover, 0);
   CHECK(!handover.choose(both, 7, 100));
@@ -35,14 +35,14 @@ TEST_CASE("one that is named, and only by force before it has everything") {
 
 TEST_CASE("what can't begin") {
   std::vector<ReplicaStats> replicas;
-  CHECK(FailoverState::refusal({}, replicas) == err::kFailoverNoReplicas);
+  CHECK(FailoverCommand::refusal({}, replicas) == err::kFailoverNoReplicas);
   replicas = {replica("a", 1)};
-  CHECK(FailoverState::refusal({}, replicas).empty());
-  CHECK(FailoverState::refusal({.force = true}, replicas) == err::kFailoverForce);
-  CHECK(FailoverState::refusal({.host = "b", .port = 7001}, replicas) ==
+  CHECK(FailoverCommand::refusal({}, replicas).empty());
+  CHECK(FailoverCommand::refusal({.force = true}, replicas) == err::kFailoverForce);
+  CHECK(FailoverCommand::refusal({.host = "b", .port = 7001}, replicas) ==
         err::kFailoverNoSuchReplica);
   replicas[0].state = ReplicaState::kWaits;
-  CHECK(FailoverState::refusal({.host = "a", .port = 7001}, replicas) == err::kFailoverNotOnline);
+  CHECK(FailoverCommand::refusal({.host = "a", .port = 7001}, replicas) == err::kFailoverNotOnline);
 }
 
 }  // namespace
