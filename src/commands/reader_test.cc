@@ -138,7 +138,7 @@ TEST_CASE_FIXTURE(Shared, "reader: a miss needs its shard alone while keymiss ev
 
 TEST_CASE_FIXTURE(Shared, "reader: what the store gate would act on needs its shard alone") {
   FakeStore& store = add_store(server, StoreWrite::kThrough, kStringColumns);
-  store.taken_over.store(0);
+  store.progress.taken_over.store(0);
   RequestWait wait;
   node.request_wait = &wait;
   CHECK_EQ(reader.run("mget other m:k"), kNeedsExclusiveReply);
@@ -149,7 +149,7 @@ TEST_CASE_FIXTURE(Shared, "reader: what the store gate would act on needs its sh
            kNeedsExclusiveReply);  // the reply has to wait for the write-through
   remove_outbox_entry(server, Key("m:k"), nullptr);
   CHECK_EQ(reader.run("get m:k"), "\"v\"");
-  store.taken_over.store(UINT64_MAX);
+  store.progress.taken_over.store(UINT64_MAX);
   CHECK_EQ(reader.run("get m:k"), kNeedsExclusiveReply);
 }
 

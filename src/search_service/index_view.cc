@@ -356,7 +356,7 @@ void IndexView::take_ticket(Shard& shard, const Key& key) {
       shard.outbox.unsent(key.bytes) == nullptr)
     return;
   request_wait_.tickets.push_back(shard.outbox.ticket(key));
-  request_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
+  request_wait_.tickets_until_ms = monotonic_clock_ms() + store->tuning.timeout_ms.load();
 }
 
 void IndexView::await_tickets() {

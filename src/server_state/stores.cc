@@ -25,14 +25,14 @@ bool share_writer(const StoreSource& one, const StoreSource& other) {
 
 void tune(Store& store, const StoreTuning& tuning, const Options& options) {
   constexpr uint64_t kQueueBytes = 256 << 20;  // without a maxmemory
-  store.timeout_ms.store(tuning.timeout_ms);
-  store.absent_ttl_ms.store(tuning.absent_ttl_ms);
-  store.write_delay_ms.store(tuning.write_delay_ms);
-  store.queue_keys.store(tuning.queue_keys);
-  store.queue_bytes.store(
+  store.tuning.timeout_ms.store(tuning.timeout_ms);
+  store.tuning.absent_ttl_ms.store(tuning.absent_ttl_ms);
+  store.tuning.write_delay_ms.store(tuning.write_delay_ms);
+  store.tuning.queue_keys.store(tuning.queue_keys);
+  store.tuning.queue_bytes.store(
       static_cast<int64_t>(options.maxmemory > 0 ? options.maxmemory / 10 : kQueueBytes));
   store.freshness.max_stale_ms.store(tuning.max_stale_ms);
-  store.misses_on_error.store(tuning.on_error == StoreOnError::kMiss);
+  store.tuning.misses_on_error.store(tuning.on_error == StoreOnError::kMiss);
 }
 
 void attach(Mirror& mirror, const ShardMap& shards, bool is_in_force) {
@@ -51,7 +51,7 @@ std::shared_ptr<const TableCatalog> Store::catalog() const {
 }
 
 void Store::set_catalog(TableCatalog catalog) {
-  has_checks.store(catalog.has_checks);
+  table.has_checks.store(catalog.has_checks);
   const MutexLock lock(mutex_);
   catalog_ = std::make_shared<const TableCatalog>(std::move(catalog));
 }
@@ -215,7 +215,7 @@ StoreStats Stores::stats(const Store& store, MapNumber map) const {
   StoreStats stats = store.stats();
   stats.outbox_keys = count(outboxes_.loads[map].keys);
   stats.outbox_bytes = count(outboxes_.loads[map].bytes);
-  stats.forced_merges = store.forced_merges.load();
+  stats.forced_merges = store.progress.forced_merges.load();
   stats.set_aside = count(outboxes_.loads[map].set_aside);
   return stats;
 }
@@ -254,7 +254,7 @@ bool Stores::awaits_fence() const {
   const MutexLock lock(mutex_);
   return role_epoch != first_role_epoch &&
          std::ranges::any_of(all_, [role_epoch](const StorePointer& store) {
-           return store->writes() && store->fenced_role_epoch.load() != role_epoch;
+           return store->writes() && store->progress.fenced_role_epoch.load() != role_epoch;
          });
 }
 

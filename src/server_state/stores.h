@@ -21,6 +21,7 @@
 #include "keyspace/values/value_types.h"
 #include "metrics/store_stats.h"
 #include "server_state/freshness.h"
+#include "server_state/store_figures.h"
 #include "shard/fetches.h"
 #include "shard/outbox.h"
 
@@ -70,43 +71,28 @@ class Store {
   // The store can update single columns of a row (O8).
   const bool takes_parts = source.is_sql() && source.save_sql.empty();
   const bool guards_hits = writes() || source.follows;  // even a key in memory may have to wait
-  bool takes_over(uint64_t role_epoch) const { return writes() && taken_over.load() != role_epoch; }
+  bool takes_over(uint64_t role_epoch) const {
+    return writes() && progress.taken_over.load() != role_epoch;
+  }
   // Whether requests may use the map: it is taken over (O6), and fresh enough (F4).
   bool is_open(uint64_t role_epoch, int64_t now_ms) const {
     return !takes_over(role_epoch) && (!source.follows || freshness.is_fresh(role_epoch, now_ms));
   }
 
-  // StoreTuning, which may change at any time
-  std::atomic<int64_t> timeout_ms{0}, absent_ttl_ms{0}, write_delay_ms{0};
-  std::atomic<int64_t> queue_keys{0}, queue_bytes{0};
-  std::atomic<bool> misses_on_error{false};
-  // The time per write in the last batch. Until a batch has succeeded, the store counts as slow.
-  std::atomic<int64_t> write_us{INT32_MAX};
+  LiveTuning tuning;
+  WriteProgress progress;
+  TableTraits table{source.is_sql()};
   Freshness freshness;
   Mirror* mirror = nullptr;  // It is set if source.mirrors, before the store is used.
-  // The ReplicationState::role_epoch for which rule O6 has been carried out. Until then the keys of
-  // a store that writes may be older than its rows.
-  std::atomic<uint64_t> taken_over{UINT64_MAX};
-  // The role epoch in which the writer has fenced. No load may come before that (O7).
-  std::atomic<uint64_t> fenced_role_epoch{UINT64_MAX};
-  // The writer has tried all changes up to this number at least once.
-  std::atomic<uint64_t> tried_number{0};
-  std::atomic<bool> is_awaited{false};  // A request waits for a step, which so ignores write-delay.
-  std::atomic<uint64_t> forced_merges{0};  // changes that a full outbox has merged out of order
   std::shared_ptr<ChangeMarks> marks = std::make_shared<ChangeMarks>();  // fixed before it is used
 
   // What the writer has last read about its table; nullptr: nothing.
   std::shared_ptr<const TableCatalog> catalog() const;
   void set_catalog(TableCatalog catalog);
-  std::atomic<bool> has_checks{true};  // as the catalog says
-  // As the catalogs of all maps of its writer say (store/map_relations.h).
-  std::atomic<bool> writes_run_code{source.is_sql()}, deletes_run_code{source.is_sql()};
-  std::atomic<bool> cascades{source.is_sql()};
-  std::atomic<bool> is_linked{
-      source.is_sql()};  // its rows may depend on other rows, or they on its
 
   bool is_full(const OutboxUsage& load) const {
-    return load.bytes.load() >= queue_bytes.load() || load.keys.load() >= queue_keys.load();
+    return load.bytes.load() >= tuning.queue_bytes.load() ||
+           load.keys.load() >= tuning.queue_keys.load();
   }
   // Fires when a reason to wait may have ended: the outbox has shrunk, a drain, a takeover or a
   // reset has ended, or the columns are known.

@@ -53,7 +53,7 @@ TEST_CASE_FIXTURE(WritingTree, "O15: a locked row holds up a delete, but no plai
 }
 
 TEST_CASE_FIXTURE(WritingTree, "O15: a DEL waits for write-delay, so that a write can replace it") {
-  store.write_delay_ms.store(3'600'000);
+  store.tuning.write_delay_ms.store(3'600'000);
   remove("m:a");
   hset("m:b", "x", "1");
   map->retries.store(true);

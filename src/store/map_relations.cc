@@ -80,10 +80,10 @@ MapRelations MapRelations::of(const std::array<Store*, kMapNumbers>& stores) {
       return map.shares_rows_with(other) ||
              have_common_table(map.catalog->tables, other.catalog->related);
     });
-    map.store->is_linked.store(is_linked || !map.catalog->related.empty());
-    map.store->writes_run_code.store(map.runs_code(OutboxStep::Kind::kStructural));
-    map.store->deletes_run_code.store(map.runs_code(OutboxStep::Kind::kDelete));
-    map.store->cascades.store(relations.reached[map.number].any());
+    map.store->table.is_linked.store(is_linked || !map.catalog->related.empty());
+    map.store->table.writes_run_code.store(map.runs_code(OutboxStep::Kind::kStructural));
+    map.store->table.deletes_run_code.store(map.runs_code(OutboxStep::Kind::kDelete));
+    map.store->table.cascades.store(relations.reached[map.number].any());
   }
   return relations;
 }

@@ -20,7 +20,8 @@ class MapStore final : public Store {
  public:
   MapStore(Server& server, Tenure& tenure, const MapDefinition& map)
       : Store(map.name, map.store), context_{server, *this, tenure} {
-    timeout_ms.store(map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
+    tuning.timeout_ms.store(
+        map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
     freshness.max_stale_ms.store(map.store_tuning.max_stale_ms);
     if (source.mirrors) mirror = &mirror_.emplace(server, *this);
   }

@@ -30,7 +30,7 @@ void log_relations(const Server& server, const Store& store,
   for (const StorePointer& other : server.stores.all()) {
     const auto its = other->writes() && other->marks != store.marks ? other->catalog() : nullptr;
     if (its != nullptr && !its->database.empty() && its->database == catalog->database &&
-        store.is_linked.load())
+        store.table.is_linked.load())
       add_name(apart, *other);
   }
   if (const std::string now = awaited + "\n" + apart; std::exchange(logged, now) == now) return;

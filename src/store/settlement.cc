@@ -130,8 +130,8 @@ void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
   RetryState& state = trouble.retry_state;
   const int64_t now_ms = monotonic_clock_ms();
   if (!trouble.horizon) {
-    state = {.retry_ms =
-                 now_ms + (map.is_through() ? map.store.timeout_ms.load() / 2 : kRefusalWaitMs)};
+    state = {.retry_ms = now_ms + (map.is_through() ? map.store.tuning.timeout_ms.load() / 2
+                                                    : kRefusalWaitMs)};
     trouble.horizon = server_.stores.last_number();
   }
   // A write whose key has just expired is sent with that time, which finds its expired row.
@@ -165,7 +165,7 @@ void Settlement::note_stored(Held& held) {
   if (is_last) {
     // O19. A trigger may have changed the value, and the next patch must build on that.
     entry.lacks_defaults |=
-        !map.is_through() && map.store.writes_run_code.load() &&
+        !map.is_through() && map.store.table.writes_run_code.load() &&
         !std::ranges::all_of(held.sent.change->bases, &RowChange::Basis::is_sum);
     entry.answer = Answer::kStored;
     entry.outcome = {};

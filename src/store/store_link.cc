@@ -378,7 +378,7 @@ MaybeStoreFailure StoreLink::talk() {
 }
 
 int64_t StoreLink::usual_timeout_ms() const {
-  return std::max(kDriverLeastMs, store_.timeout_ms.load());
+  return std::max(kDriverLeastMs, store_.tuning.timeout_ms.load());
 }
 
 // A link that has fenced never gets a new connection silently.

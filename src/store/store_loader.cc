@@ -71,7 +71,8 @@ bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
 // O7. A server that another one has fenced only reads.
 bool StoreLoader::may_ask() const {
   return !context_.store.writes() || context_.health.is_fenced() ||
-         context_.store.fenced_role_epoch.load() == context_.server.replication.role_epoch.load();
+         context_.store.progress.fenced_role_epoch.load() ==
+             context_.server.replication.role_epoch.load();
 }
 
 // Without a stream the rows would soon be dropped. During a reset no load may begin (F4).
@@ -196,7 +197,8 @@ void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
 void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
   const Store& store = context_.store;
   load.answered_ms = monotonic_clock_ms();
-  const int64_t fresh_ms = row.texts.empty() ? store.absent_ttl_ms.load() : store.timeout_ms.load();
+  const int64_t fresh_ms =
+      row.texts.empty() ? store.tuning.absent_ttl_ms.load() : store.tuning.timeout_ms.load();
   load.fresh_until_ms = error.empty() ? load.answered_ms + fresh_ms : 0;
   load.row = std::move(row);
   load.error = std::move(error);

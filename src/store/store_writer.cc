@@ -150,7 +150,7 @@ int64_t StoreWriter::advance_sessions(uint64_t role_epoch) {
     map->oldest_ms.store(map->unsent_keys() == 0 ? INT64_MAX
                                                  : std::min(map->oldest_ms.load(), now_ms));
     queue_.maps[map->number].is_open = false;
-    if (map->store.is_awaited.exchange(false)) map->due_ms = 0;
+    if (map->store.progress.is_awaited.exchange(false)) map->due_ms = 0;
     if (map->retries.exchange(false)) {
       map->session.take_by_force();
       map->paused_until_ms = map->due_ms = 0;
@@ -201,7 +201,7 @@ void StoreWriter::open_map(MapWriter& map, int64_t now_ms) {
   ChangeQueue::MapState& state = queue_.maps[map.number];
   state.is_open &= map.session.is_open();
   if (state.is_open) {
-    ASSERT_EQ(store.fenced_role_epoch.load(), role_epoch_);  // O7
+    ASSERT_EQ(store.progress.fenced_role_epoch.load(), role_epoch_);  // O7
     if (std::exchange(map.known_session, map.session.number()) != map.session.number()) {
       map.has_answered_entries = true;
       map.due_ms = 0;
@@ -213,10 +213,10 @@ void StoreWriter::open_map(MapWriter& map, int64_t now_ms) {
   state.is_open &= now_ms >= map.paused_until_ms;
   state.is_sql = store.source.is_sql();
   const int64_t delay_ms =
-      map.is_through() || server_.stores.drains() ? 0 : store.write_delay_ms.load();
+      map.is_through() || server_.stores.drains() ? 0 : store.tuning.write_delay_ms.load();
   state.delete_delay_ms = state.is_sql ? delay_ms : 0;
-  const bool is_pressed = 2 * map.usage().steps.load() >= store.queue_keys.load() ||
-                          2 * map.usage().bytes.load() >= store.queue_bytes.load();
+  const bool is_pressed = 2 * map.usage().steps.load() >= store.tuning.queue_keys.load() ||
+                          2 * map.usage().bytes.load() >= store.tuning.queue_bytes.load();
   const bool is_due = is_pressed || map.due_ms == 0 || now_ms - map.due_ms >= delay_ms;
   if (!is_due || (state.due >= newest_ && map.due_ms != 0)) return;
   state.due = newest_;
@@ -304,7 +304,7 @@ std::vector<ChangeQueue::Item> StoreWriter::take_steps(int64_t now_ms) {
   for (MapWriter* map : in_force_) {
     if (map == nullptr) continue;
     const ChangeQueue::Front& front = fronts[map->number];
-    map->store.tried_number.store(std::min(front.untried - 1, progress.scanned));
+    map->store.progress.tried_number.store(std::min(front.untried - 1, progress.scanned));
     if (front.since_ms != INT64_MAX) map->oldest_ms.store(front.since_ms);
     if (!reviews || front.since_ms != INT64_MAX) continue;
     if (map->usage().keys.load() == 0) queue_.remove_map(map->number);  // held ones were dropped
@@ -314,7 +314,8 @@ std::vector<ChangeQueue::Item> StoreWriter::take_steps(int64_t now_ms) {
     for (const StorePointer& store : server_.stores.all()) {
       const OutboxUsage& load = server_.stores.outbox_of(server_.maps.table()->find(store->name));
       if (load.keys.load() > load.set_aside.load())
-        progress.others_tried = std::min(progress.others_tried, store->tried_number.load());
+        progress.others_tried =
+            std::min(progress.others_tried, store->progress.tried_number.load());
     }
   }
   queue_.begin_round();
@@ -332,7 +333,8 @@ int64_t StoreWriter::sleep_ms(int64_t now_ms) const {
       std::min(queue_.next_ms() - now_ms, slow_write_ ? kWriterSoonMs : kWriterSleepMs);
   for (const MapWriter* map : in_force_) {
     if (map == nullptr) continue;
-    if (!map->is_through()) least_ms = std::min(least_ms, map->store.write_delay_ms.load() / 4);
+    if (!map->is_through())
+      least_ms = std::min(least_ms, map->store.tuning.write_delay_ms.load() / 4);
     if (map->paused_until_ms > now_ms) least_ms = std::min(least_ms, map->paused_until_ms - now_ms);
   }
   return std::max<int64_t>(least_ms, 1);
@@ -463,13 +465,13 @@ bool StoreWriter::send(StepBatch& batch) {
     const auto before = quiet.find(each.item.previous);
     transaction.writes.push_back({&each.map->session.link(), each.key, each.change.get(),
                                   before != quiet.end() ? before->second : nullptr});
-    const bool runs_code = each.is_delete() || each.map->store.writes_run_code.load();
+    const bool runs_code = each.is_delete() || each.map->store.table.writes_run_code.load();
     if (runs_code) {
       quiet.clear();
     } else {
       quiet.emplace(each.item.id, each.change.get());
     }
-    slow_ms = std::min(slow_ms, WaitBudget::slow_ms(each.map->store.timeout_ms.load()));
+    slow_ms = std::min(slow_ms, WaitBudget::slow_ms(each.map->store.tuning.timeout_ms.load()));
   }
   for (const SentStep& held : batch.kept)
     transaction.kept.emplace_back(&held.map->session.link(), held.key);
@@ -516,7 +518,7 @@ void StoreWriter::finish(StepBatch& batch) {
   const bool is_key_specific = settlement_.settle(batch, is_rolled_back);
   const auto is_ordered = [](const SentStep& sent) {
     return !sent.map->is_through() &&
-           (sent.map->store.is_linked.load() || sent.map->store.writes_run_code.load());
+           (sent.map->store.table.is_linked.load() || sent.map->store.table.writes_run_code.load());
   };
   if (!failed && server_.aof.log != nullptr && std::ranges::any_of(batch.steps, is_ordered))
     settled_ = server_.aof.log->appended();
@@ -571,7 +573,7 @@ MaybeStoreFailure StoreWriter::receive(StepBatch& batch) {
     if (passed_of[sent.item.map] == 0) continue;
     health.rows_written.fetch_add(passed_of[sent.item.map]);
     health.note_success(StoreHealth::kWrites, StoreHealth::Operation::kRequest);
-    map.store.write_us.store(took_us / static_cast<int64_t>(passed));
+    map.store.progress.write_us.store(took_us / static_cast<int64_t>(passed));
     map.session.note_success();
     map.passed_period = map.period;
     map.failed_keys = map.failed_batches = 0;
@@ -586,7 +588,7 @@ void StoreWriter::note_delay(StepBatch& batch, const MaybeStoreFailure& failed, 
   if (!failed || !store.source.is_sql()) return;
   const bool is_later = failed->kind == Failure::kTryAgain;
   if (is_later) waits_.note_try_again(batch.transaction.limits, monotonic_clock_ms());
-  if (took_ms < WaitBudget::slow_ms(store.timeout_ms.load())) return;
+  if (took_ms < WaitBudget::slow_ms(store.tuning.timeout_ms.load())) return;
   if (!is_later && (failed->kind != Failure::kUnavailable || store.source.kind != "mysql")) return;
   batch.cut_off_ms = took_ms;
   size_.note_cut_off(batch.steps.size());

@@ -80,7 +80,9 @@ TEST_CASE_FIXTURE(WritingThrough,
   cache("m:a");
   put_outbox_entry(server, Key("m:a"), server.stores.next_number(), nullptr, true, nullptr);
   promote(Succession::kAll);
-  run_until([&] { return store.fenced_role_epoch.load() == server.replication.role_epoch.load(); });
+  run_until([&] {
+    return store.progress.fenced_role_epoch.load() == server.replication.role_epoch.load();
+  });
   CHECK(!is_cached("m:a"));
   CHECK(server.stores.outbox_keys() == 1);
   send_all();

@@ -98,7 +98,7 @@ bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
   if (!is_role_judged_) pending_takeover_ = judge_role(role_epoch, now_ms);
   is_role_judged_ |= pending_takeover_.has_value();
   if (!pending_takeover_) return is_role_judged_;
-  context_.store.taken_over.store(UINT64_MAX);
+  context_.store.progress.taken_over.store(UINT64_MAX);
   if (!take_over(context_, role_epoch, *pending_takeover_)) return false;
   // The next start trusts the log from here on, so that must have what was set aside.
   const bool awaits_disk =
@@ -109,7 +109,7 @@ bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
   if (!leads(role_epoch)) return false;
   context_.tenure.note_takeover(context_.store, role_epoch);
   pending_takeover_.reset();
-  context_.store.taken_over.store(role_epoch);
+  context_.store.progress.taken_over.store(role_epoch);
   context_.store.note_change();
   return true;
 }
@@ -174,12 +174,12 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
     if (is_used) suspect_other_writer();
     gap_ended_ms_ = is_used || claim == StoreLink::Claim::kKept ? 0 : monotonic_clock_ms();
   }
-  if (pending_takeover_) store.taken_over.store(UINT64_MAX);
+  if (pending_takeover_) store.progress.taken_over.store(UINT64_MAX);
   context_.health.set_fenced(false);
   catalog_due_us_ = 0;
   look_at_catalog();
   look_at_columns();
-  store.fenced_role_epoch.store(role_epoch);
+  store.progress.fenced_role_epoch.store(role_epoch);
   wake_loader_();
   return 0;  // the lease may have ended meanwhile
 }
@@ -308,7 +308,7 @@ void WriterSession::step_down() {
     }
     forces_next_fence_ |= failed_ms_ > refused_until_ms_;
   } else if (!context_.health.is_fenced()) {
-    context_.store.taken_over.store(UINT64_MAX);
+    context_.store.progress.taken_over.store(UINT64_MAX);
     context_.health.set_fenced(true);
     suspect_other_writer();
   }

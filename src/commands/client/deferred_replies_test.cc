@@ -94,7 +94,7 @@ struct DeferralFixture {
     options.maps = {{.name = "h:*"}, {.name = "m:*", .store = store.source}};
     REQUIRE(server.maps.prepare(options).ok());
     server.maps.follow(options);
-    store.timeout_ms.store(INT32_MAX);
+    store.tuning.timeout_ms.store(INT32_MAX);
     REQUIRE_EQ(ask("ft.create i prefix 1 h: schema n numeric"), "+OK");
     REQUIRE_EQ(ask("hset h:1 n 1"), ":1");
     REQUIRE_EQ(ask("function flush"), "+OK");  // The whole process shares the functions.

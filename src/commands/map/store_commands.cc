@@ -181,7 +181,8 @@ void cmd_map_sync(Context& cx, Args args) {
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
   if (cx.server.cluster.shows_slots() && !cx.server.has_slots()) return cx.reply.ok();
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
-  await_sync(deferred, store, store->sync(), monotonic_clock_ms() + store->timeout_ms.load());
+  await_sync(deferred, store, store->sync(),
+             monotonic_clock_ms() + store->tuning.timeout_ms.load());
 }
 
 KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {

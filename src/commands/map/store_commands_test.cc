@@ -24,7 +24,7 @@ struct StoredMap {
   explicit StoredMap(StoreWrite write = StoreWrite::kBehind, const char* columns = kStringColumns,
                      bool inserts = true)
       : store(add_store(server, write, columns, false, inserts)) {
-    store.taken_over.store(0);
+    store.progress.taken_over.store(0);
   }
 
   std::string run(const std::string& line) { return node.run(line); }
@@ -164,7 +164,7 @@ TEST_CASE_FIXTURE(StoredMap,
       const FetchPointer load = store.asked.back();
       if (is_answered) answer(*load, string_row("old"));
       if (change.empty()) {
-        store.taken_over.store(++server.replication.role_epoch);
+        store.progress.taken_over.store(++server.replication.role_epoch);
       } else {
         run(change);
       }
@@ -184,7 +184,7 @@ TEST_CASE_FIXTURE(StoredMap, "O6: a new master serves the map only after its tak
   CHECK(run("get m:a") == kWaitsForStore);
   CHECK(run("set m:a 3") == kWaitsForStore);
   CHECK(run("get other") == "\"2\"");
-  store.taken_over.store(server.replication.role_epoch.load());
+  store.progress.taken_over.store(server.replication.role_epoch.load());
   CHECK(run("get m:a") == "\"1\"");
 }
 
@@ -301,10 +301,10 @@ TEST_CASE_FIXTURE(StoredMap, "O15: a full outbox merges changes that it would ke
   run("mset m:a 1 m:b 1");
   run("mset m:a 2 m:b 2");
   CHECK(entry("m:a").steps.size() == 2);
-  store.queue_keys.store(4);
+  store.tuning.queue_keys.store(4);
   CHECK(run("mset m:a 3 m:b 3") == "+OK");
   CHECK(entry("m:a").steps.size() == 2);
-  CHECK(store.forced_merges.load() == 2);
+  CHECK(store.progress.forced_merges.load() == 2);
 }
 
 TEST_CASE_FIXTURE(NeverInserting, "O16: a map that never inserts refuses to make a row") {
@@ -419,7 +419,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O10: each reply that shows a write-through wa
   RequestWait writer, reader, repeater, later;
   CHECK(run("set m:a 1", writer) == "+OK");
   CHECK(run("get m:a", reader) == "\"1\"");
-  store.has_checks.store(false);
+  store.table.has_checks.store(false);
   CHECK(run("setnx m:a 1", repeater) == ":0");
   const uint64_t first = entry("m:a").number;
   CHECK(run("set m:a 2", later) == "+OK");
@@ -467,7 +467,7 @@ TEST_CASE_FIXTURE(WrittenThrough, "O13: queues that all clients have left do not
 
 TEST_CASE_FIXTURE(WrittenThrough,
                   "O13: a refused entry that has yet to go takes no further write") {
-  store.has_checks.store(false);
+  store.table.has_checks.store(false);
   RequestWait first, second;
   CHECK(run("set m:a 1", first) == "+OK");
   note_refused("m:a");

@@ -39,7 +39,8 @@ bool takes_further_write(const Server& server, const Store& store) {
   constexpr int64_t kShareOfTimeout = 4;
   const int64_t keys = server.stores.outbox_of(server.maps.in_force().find(store.name)).keys.load();
   return store.source.is_sql() && store.source.write == StoreWrite::kThrough &&
-         (keys + 1) * store.write_us.load() <= store.timeout_ms.load() * 1000 / kShareOfTimeout;
+         (keys + 1) * store.progress.write_us.load() <=
+             store.tuning.timeout_ms.load() * 1000 / kShareOfTimeout;
 }
 
 }  // namespace
@@ -119,7 +120,7 @@ bool DeferredCommand::run_at_once(Shard& shard) {
 void DeferredCommand::restart_timeout() {
   const StorePointer store = home_.server.stores.find(map_name_);
   if (store == nullptr || !store->write_outage().empty()) return;
-  request_wait_.tickets_until_ms = monotonic_clock_ms() + store->timeout_ms.load();
+  request_wait_.tickets_until_ms = monotonic_clock_ms() + store->tuning.timeout_ms.load();
   if (!request_wait_.after->has_fired()) store->wake();  // the writer may have held it back
 }
 

@@ -36,8 +36,9 @@ bool touches_link(const Store& store, const RowChange& change, const RowChange* 
 
 StepKind kind_of(const Store& store, const RowChange& change, const OutboxStep* last) {
   if (change.kind == RowChange::Kind::kDelete) return StepKind::kDelete;
-  if (store.writes_run_code.load()) return StepKind::kStructural;
-  if (!store.is_linked.load() || change.kind == RowChange::Kind::kExpire) return StepKind::kPlain;
+  if (store.table.writes_run_code.load()) return StepKind::kStructural;
+  if (!store.table.is_linked.load() || change.kind == RowChange::Kind::kExpire)
+    return StepKind::kPlain;
   const bool has_row = last != nullptr && last->change->kind == RowChange::Kind::kPut &&
                        store.marks->of_cascade.load() < last->order;
   const bool may_insert =
@@ -56,14 +57,15 @@ bool is_newest(const Store& store, const OutboxStep& step) {
 StepPlace place_in_order(const Store& store, const OutboxStep& last, const OutboxStep& step) {
   const ChangeMarks& marks = *store.marks;
   const bool runs_code =
-      (step.kind == StepKind::kDelete ? store.deletes_run_code : store.writes_run_code).load();
-  const bool is_independent =
-      !store.is_linked.load() && !runs_code && !(last.is_delete() && store.deletes_run_code.load());
+      (step.kind == StepKind::kDelete ? store.table.deletes_run_code : store.table.writes_run_code)
+          .load();
+  const bool is_independent = !store.table.is_linked.load() && !runs_code &&
+                              !(last.is_delete() && store.table.deletes_run_code.load());
   const bool is_next = is_newest(store, last);
   const bool may_go_back = is_next || (!runs_code && marks.of_code.load() <= last.number);
   if (last.is_delete() && step.kind != StepKind::kDelete) {
     const bool replaces = last.request == step.request ||
-                          step.since_ms - last.deleted_ms < store.write_delay_ms.load();
+                          step.since_ms - last.deleted_ms < store.tuning.write_delay_ms.load();
     if (!replaces) return StepPlace::kOwn;
     return is_independent && may_go_back ? StepPlace::kOfLast : StepPlace::kOfChange;
   }
@@ -87,10 +89,10 @@ StepPlace place_of(Store& store, const OutboxUsage& load, const OutboxEntry& ent
   }
   if (!is_sql) return StepPlace::kOfLast;
   const StepPlace place = place_in_order(store, last, step);
-  const bool is_full =
-      load.steps.load() >= store.queue_keys.load() || load.bytes.load() >= store.queue_bytes.load();
+  const bool is_full = load.steps.load() >= store.tuning.queue_keys.load() ||
+                       load.bytes.load() >= store.tuning.queue_bytes.load();
   if (place != StepPlace::kOwn || is_through || !is_full) return place;
-  store.forced_merges.fetch_add(1);
+  store.progress.forced_merges.fetch_add(1);
   return step.kind == StepKind::kDelete || last.is_delete() ? StepPlace::kOfChange
                                                             : StepPlace::kOfLast;
 }
@@ -115,9 +117,9 @@ void note_marks(const Store& store, const OutboxStep& step) {
   ChangeMarks& marks = *store.marks;
   const bool deletes = step.kind == StepKind::kDelete;
   raise_to(marks.any, step.number);
-  if ((deletes ? store.deletes_run_code : store.writes_run_code).load())
+  if ((deletes ? store.table.deletes_run_code : store.table.writes_run_code).load())
     raise_to(marks.of_code, step.number);
-  if (deletes && store.cascades.load()) raise_to(marks.of_cascade, step.number);
+  if (deletes && store.table.cascades.load()) raise_to(marks.of_cascade, step.number);
 }
 
 }  // namespace

@@ -161,9 +161,9 @@ int64_t timeout_of_write_through(const Stores& stores, const Store& store) {
     const Store* const other = stores.of(map);
     if (other != nullptr && other->marks == store.marks &&
         other->source.write == StoreWrite::kBehind && stores.outbox_of(map).keys.load() > 0)
-      delay_ms = std::max(delay_ms, other->write_delay_ms.load());
+      delay_ms = std::max(delay_ms, other->tuning.write_delay_ms.load());
   }
-  return store.timeout_ms.load() + std::min(delay_ms, kDelayMostMs);
+  return store.tuning.timeout_ms.load() + std::min(delay_ms, kDelayMostMs);
 }
 
 // Notes the keys that came from another node. A replica skips this, because it drops these keys

@@ -33,7 +33,7 @@ class StoreAsSource final : public ValueSource {
     const std::string outage = store_.load_outage();
     return !outage.empty() || store_.submit(fetch) ? outage : "too many loads are waiting";
   }
-  int64_t timeout_ms() const override { return store_.timeout_ms.load(); }
+  int64_t timeout_ms() const override { return store_.tuning.timeout_ms.load(); }
   bool lends_outdated() const override { return lends_; }
 
  private:
@@ -233,7 +233,7 @@ void StoreGate::wait_until_open(Store& store) {
 }
 
 void StoreGate::refuse_load(const Store& store, const std::string& cause) {
-  if (store.misses_on_error.load() && only_reads()) return;
+  if (store.tuning.misses_on_error.load() && only_reads()) return;
   refuse(cause.starts_with("WRONGTYPE ") ? cause : "STORE " + cause);
 }
 
@@ -266,11 +266,11 @@ void StoreGate::load(Store& store, const KeyAccess& access, const Key& key, bool
   // F8. The mirror keeps the key of a hot row within the bound, so a read borrows nothing.
   const bool is_in_vain = !asked.error.empty() || (asked.answer && asked.answer->is_outdated);
   if (is_in_vain && only_reads() && is_only_reported(store, key)) return;
-  if (!asked.error.empty() && replaces_key && only_reads() && store.misses_on_error.load())
+  if (!asked.error.empty() && replaces_key && only_reads() && store.tuning.misses_on_error.load())
     invalidate_key(server_, key);
   // With `store-on-error miss`, the key is shown as absent. The store will report no change that
   // corrects this, so clients must not cache it.
-  if (!asked.error.empty() && store.source.follows && store.misses_on_error.load())
+  if (!asked.error.empty() && store.source.follows && store.tuning.misses_on_error.load())
     outdated_.emplace_back(key.bytes);
   if (!asked.error.empty()) return refuse_load(store, asked.error);
   if (asked.answer != nullptr) take_answer(store, key, std::move(asked.answer), replaces_key);
@@ -383,7 +383,7 @@ bool StoreGate::keeps_numbers() {
 void StoreGate::take_tickets() {
   for (const Key& key : unstored_keys_) {
     keys_.effects()->add_ticket(server_.shards.of(key.position).outbox.ticket(key),
-                                server_.stores.of_key(0, key.bytes)->timeout_ms.load());
+                                server_.stores.of_key(0, key.bytes)->tuning.timeout_ms.load());
   }
 }
 

@@ -95,7 +95,7 @@ template <typename Condition>
 bool WriteChecks::is_late_while(Store& store, int64_t now_ms, Condition condition) {
   if (!condition()) return false;
   SignalPointer change = store.next_change();
-  return condition() && !gate_.wait_for(std::move(change), store.timeout_ms.load(), now_ms);
+  return condition() && !gate_.wait_for(std::move(change), store.tuning.timeout_ms.load(), now_ms);
 }
 
 std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t now_ms) {
@@ -146,7 +146,7 @@ std::string WriteChecks::check_defaults(Store& store, const KeyAccess& access, i
   const std::optional<Bytes> field = uncomputed_field(attempt_.server, store, access);
   if (!field) return {};
   if (!attempt_.client.never_waits && store.write_outage().empty()) {
-    store.is_awaited.store(true);
+    store.progress.is_awaited.store(true);
     if (!is_late_while(store, now_ms, [] { return true; })) return {};
   }
   return runs_before_insert(store, access.spec) ? "" : error_of_uncomputed(*field);

@@ -60,7 +60,7 @@ std::string WriteTurns::take(std::string error, int64_t now_ms) {
   for (const Wanted& each : wanted_) {
     SignalPointer signal = obstacle(each);
     if (signal == nullptr) continue;
-    if (!gate_.wait_for(std::move(signal), each.store->timeout_ms.load(), now_ms)) {
+    if (!gate_.wait_for(std::move(signal), each.store->tuning.timeout_ms.load(), now_ms)) {
       leave_queues();
       return std::string(err::kStoreNotRun);
     }
@@ -103,7 +103,7 @@ bool WriteTurns::may_follow(const Wanted& wanted, const OutboxEntry& entry) cons
   if (is_plain_ && wait_->may_run_again && last.is_lone_set) return true;
   if (entry.is_delayed || entry.steps.size() >= kFollowersMax || wait_->runs_until_ms != 0)
     return false;
-  return is_plain_ || wait_->may_run_again || !wanted.store->has_checks.load();
+  return is_plain_ || wait_->may_run_again || !wanted.store->table.has_checks.load();
 }
 
 void WriteTurns::leave_queues() {

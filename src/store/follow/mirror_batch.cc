@@ -51,7 +51,7 @@ bool MirrorBatch::begin_loads(std::span<const Key> keys) {
     if (!mirror_.keeps(key) || change_for_miss(shard.outbox, key.bytes, keyspace.now_ms())) return;
     fetch = std::make_shared<Fetch>(key.bytes, keyspace.clock_ms(), role_epoch_);
     fetch->wanted_until_ms.store(keyspace.clock_ms() +
-                                 std::max(store_.timeout_ms.load(), kDriverLeastMs));
+                                 std::max(store_.tuning.timeout_ms.load(), kDriverLeastMs));
     prepare_reload(store_, shard, key, *fetch);
     has_all = loader_.submit(fetch);
     if (!has_all) return;

@@ -187,7 +187,7 @@ void StoreFollower::tend_stream() {
   if (stream_.has_begun() && !stream_.awaits_pong()) return send_ping(now_ms);
   if (stream_.is_open() || now_ms < next_open_ms_) return;
   next_open_ms_ = now_ms + kOpenEveryMs;
-  if (Status opened = stream_.open(store_.timeout_ms.load()); !opened.ok())
+  if (Status opened = stream_.open(store_.tuning.timeout_ms.load()); !opened.ok())
     end_stream(opened.error());
 }
 
