@@ -14,8 +14,8 @@
 
 #include "base/numbers.h"
 #include "base/own_program.h"
+#include "io/child_descriptors.h"
 #include "resp/request_encoder.h"
-#include "store/child_descriptors.h"
 
 namespace cobnut::store {
 namespace {

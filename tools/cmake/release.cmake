@@ -30,7 +30,7 @@ set(WARM
     "commands/server/(command|replication|server)_"
     "compression/trainer"
     "config/"
-    "io/(connect|descriptor_budget|sockets)"
+    "io/(child_|connect|descriptor_budget|sockets)"
     "metrics/(latency_monitor|map_metrics|metric_table|prometheus|replication_metrics|tier_metrics)"
     "peer/connecting"
     "persist/snapshot/(aof_|dump_saver|staged_dump)"

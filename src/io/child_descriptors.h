@@ -5,7 +5,7 @@
 
 #include <vector>
 
-namespace cobnut::store {
+namespace cobnut {
 
 class ChildDescriptors {
  public:
@@ -28,4 +28,4 @@ class ChildDescriptors {
   std::vector<int> copies_;
 };
 
-}  // namespace cobnut::store
+}  // namespace cobnut

@@ -1,4 +1,4 @@
-#include "store/child_descriptors.h"
+#include "io/child_descriptors.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 
-namespace cobnut::store {
+namespace cobnut {
 
 ChildDescriptors::ChildDescriptors() { posix_spawn_file_actions_init(&actions_); }
 
@@ -45,4 +45,4 @@ void ChildDescriptors::close_from(int first) {
 #endif
 }
 
-}  // namespace cobnut::store
+}  // namespace cobnut
