@@ -5,8 +5,12 @@
 
 #include <cerrno>
 #include <climits>
+#include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <fstream>
+
+#include "base/descriptor.h"
 
 namespace cobnut {
 
@@ -46,17 +50,60 @@ bool write_all(int file, Bytes bytes) {
   return true;
 }
 
+int sync_file(const std::string& path) {
+  const Descriptor file(open(path.c_str(), O_RDWR | O_CLOEXEC));
+  return file.is_open() && fsync(file.get()) == 0 ? 0 : errno;
+}
+
 int sync_directory(int directory) {
   if (fsync(directory) == 0 || errno == EINVAL || errno == EBADF) return 0;
   return errno;
 }
 
 int sync_directory(const std::string& path) {
-  const int directory = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return errno;
-  const int error = sync_directory(directory);
-  close(directory);
+  const Descriptor directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return directory.is_open() ? sync_directory(directory.get()) : errno;
+}
+
+int sync_parent(const std::string& path) {
+  const int error = sync_directory(parent_of(path));
+  return error == EACCES ? 0 : error;
+}
+
+int replace_file(int directory, const std::string& name, Bytes content) {
+  constexpr mode_t kMode = 0640;
+  return replace_file(directory, name, name + ".new", kMode, [content](int file) {
+    const ssize_t written = pwrite(file, content.data(), content.size(), 0);
+    if (written < 0) return errno;
+    if (written < std::ssize(content)) return ENOSPC;
+    return fdatasync(file) == 0 ? 0 : errno;
+  });
+}
+
+int replace_file(int directory, const std::string& name, const std::string& temporary, mode_t mode,
+                 const std::function<int(int file)>& fill) {
+  Descriptor file(
+      openat(directory, temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
+  if (!file.is_open()) return errno;
+  int error = fill(file.get());
+  file.reset();
+  if (error == 0 && renameat(directory, temporary.c_str(), directory, name.c_str()) != 0)
+    error = errno;
+  if (error != 0) unlinkat(directory, temporary.c_str(), 0);
   return error;
+}
+
+int replace_file_durably(const std::string& path, Bytes content) {
+  const int error = replace_file(AT_FDCWD, path, content);
+  return error == 0 ? sync_parent(path) : error;
+}
+
+Status rename_durably(const std::string& from, const std::string& to) {
+  if (rename(from.c_str(), to.c_str()) != 0)
+    return Error{"cannot rename " + from + " to " + to + ": " + strerror(errno)};
+  if (const int error = sync_directory(parent_of(to)); error != 0)
+    return Error{"cannot sync the folder of " + to + ": " + strerror(error)};
+  return Ok{};
 }
 
 }  // namespace cobnut

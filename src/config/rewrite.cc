@@ -153,25 +153,15 @@ std::string different_map(const Options& a, const Options& b) {
 
 }  // namespace
 
-Status replace_file(const std::string& name, Bytes text) {
+Status replace_config_file(const std::string& name, Bytes text) {
   const std::string path = without_links(name);
   struct stat old {};
-  const bool exists = stat(path.c_str(), &old) == 0;
-  const std::string beside = path + "." + std::to_string(getpid()) + ".tmp";
-  const int fd = open(beside.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0600);
-  if (fd < 0) return Error{std::string(strerror(errno))};
-  const mode_t mode = exists ? old.st_mode & 07777 : 0644;
-  bool ok = write_all(fd, text) && fchmod(fd, mode) == 0 && fsync(fd) == 0;
-  int error = errno;
-  close(fd);
-  if (ok && rename(beside.c_str(), path.c_str()) != 0) {
-    ok = false;
-    error = errno;
-  }
-  if (!ok) {
-    unlink(beside.c_str());
-    return Error{std::string(strerror(error))};
-  }
+  const mode_t mode = stat(path.c_str(), &old) == 0 ? old.st_mode & 07777 : 0644;
+  const std::string temporary = path + "." + std::to_string(getpid()) + ".tmp";
+  const int error = replace_file(AT_FDCWD, path, temporary, 0600, [&](int file) {
+    return write_all(file, text) && fchmod(file, mode) == 0 && fsync(file) == 0 ? 0 : errno;
+  });
+  if (error != 0) return Error{strerror(error)};
   sync_directory(parent_of(path));  // the rename is done; a failure here does not undo it
   return Ok{};
 }
@@ -226,7 +216,7 @@ Status rewrite_config_file(const ConfigSource& source, const Options& options,
   if (kept.cluster_enabled) kept.replicaof.clear();  // nodes.conf has the master
   Result<std::string> changed = rewritten_config(text, source, kept, users);
   RETURN_IF_ERROR(changed);
-  return replace_file(path, *changed);
+  return replace_config_file(path, *changed);
 }
 
 }  // namespace cobnut

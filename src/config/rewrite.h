@@ -40,8 +40,8 @@ Result<std::string> rewritten_config(const std::string& text, const ConfigSource
 Status rewrite_config_file(const ConfigSource& source, const Options& options,
                            const WantedUsers* users = nullptr);
 
-// Writes beside the file, syncs, renames over it, and syncs the directory: after a crash there is
-// the old file or the new one. A link stays a link. REQUIRES: no other thread replaces this file.
-Status replace_file(const std::string& name, Bytes text);
+// Durably replaces a file that operators edit too. It keeps its permissions, and a link stays a
+// link. REQUIRES: no other thread replaces this file.
+Status replace_config_file(const std::string& name, Bytes text);
 
 }  // namespace cobnut

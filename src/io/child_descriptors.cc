@@ -2,7 +2,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <unistd.h>
 
 #include <cerrno>
 
@@ -13,10 +12,7 @@ namespace cobnut {
 
 ChildDescriptors::ChildDescriptors() { posix_spawn_file_actions_init(&actions_); }
 
-ChildDescriptors::~ChildDescriptors() {
-  posix_spawn_file_actions_destroy(&actions_);
-  for (const int copy : copies_) close(copy);
-}
+ChildDescriptors::~ChildDescriptors() { posix_spawn_file_actions_destroy(&actions_); }
 
 // A low descriptor goes by way of a copy, because an earlier action may overwrite it. Also, glibc
 // before 2.29 keeps close-on-exec if a descriptor already has its number.
@@ -25,7 +21,7 @@ int ChildDescriptors::pass(int descriptor, int number) {
   if (descriptor <= kNumberMax) {
     descriptor = fcntl(descriptor, F_DUPFD_CLOEXEC, kNumberMax + 1);
     if (descriptor < 0) return errno;
-    copies_.push_back(descriptor);
+    copies_.emplace_back(descriptor);
   }
   return posix_spawn_file_actions_adddup2(&actions_, descriptor, number);
 }

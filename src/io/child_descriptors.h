@@ -5,6 +5,8 @@
 
 #include <vector>
 
+#include "base/descriptor.h"
+
 namespace cobnut {
 
 class ChildDescriptors {
@@ -25,7 +27,7 @@ class ChildDescriptors {
 
  private:
   posix_spawn_file_actions_t actions_;
-  std::vector<int> copies_;
+  std::vector<Descriptor> copies_;
 };
 
 }  // namespace cobnut

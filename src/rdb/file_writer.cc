@@ -178,15 +178,9 @@ Status FileWriter::finish() {
 
 Status FileWriter::replace() {
   close(std::exchange(file_, -1));
-  if (rename(temporary_.c_str(), path_.c_str()) != 0) {
-    Status status = Error{"cannot rename " + temporary_ + " to " + path_ + ": " + strerror(errno)};
-    unlink(temporary_.c_str());
-    return status;
-  }
-  // The new name is on disk only when its directory is.
-  if (const int error = sync_directory(directory_of(path_)); error != 0)
-    return Error{"cannot sync the folder of " + path_ + ": " + strerror(error)};
-  return Ok{};
+  Status renamed = rename_durably(temporary_, path_);
+  if (!renamed.ok()) unlink(temporary_.c_str());
+  return renamed;
 }
 
 }  // namespace cobnut::rdb

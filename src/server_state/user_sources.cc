@@ -136,7 +136,7 @@ Status write_aclfile(const std::string& path, Users& users) {
   std::string text;
   for (const auto& [name, user] : users.all()) text += acl::user_line(*user) + "\n";
   if (text.size() > kAclFileMiBMax << 20) return aclfile_error("write", path, too_large());
-  const Status written = replace_file(path, text);
+  const Status written = replace_config_file(path, text);
   return written.ok() ? written : aclfile_error("write", path, written.error());
 }
 

@@ -1,6 +1,5 @@
 #include "store/tenure.h"
 
-#include <fcntl.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -16,7 +15,6 @@
 #include "base/numbers.h"
 #include "base/sha1.h"
 #include "config/config_file.h"
-#include "persist/aof/files/log_files.h"
 
 namespace cobnut::store {
 namespace {
@@ -133,8 +131,7 @@ void Tenure::save() {
   if (text == saved_ || (failed_ms_ != 0 && now_ms - failed_ms_ < kSaveAgainMs)) return;
   if (saved_.empty() && access((directory_ + "/log").c_str(), F_OK) != 0) return;
   const std::string path = directory_ + kFileName;
-  int error = aof::replace_file(AT_FDCWD, path, text);
-  if (error == 0) error = aof::sync_parent(path);
+  const int error = replace_file_durably(path, text);
   if (error == 0) saved_ = text;
   if (error != 0 && failed_ms_ == 0) {
     log::warning("store", "cannot write %s: %s. Until that works, a restart may send old writes",

@@ -56,7 +56,7 @@ void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cu
 void save_sent_files(const std::string& directory, ArchivedFiles files) {
   const int opened = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (opened < 0) return;
-  aof::replace_file(opened, kSentName, encode_base(kSentName, {.files = std::move(files)}));
+  replace_file(opened, kSentName, encode_base(kSentName, {.files = std::move(files)}));
   close(opened);
 }
 

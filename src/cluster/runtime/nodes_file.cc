@@ -12,18 +12,14 @@
 #include "base/log.h"
 #include "cluster/nodes_text.h"
 #include "config/config_file.h"
-#include "persist/aof/files/log_files.h"
 
 namespace cobnut::cluster {
 namespace {
 
 // Redis and Valkey lock nodes.conf itself.
 bool is_locked(const std::string& path) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (file < 0) return false;
-  const bool locked = flock(file, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  close(file);
-  return locked;
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  return file.is_open() && flock(file.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
 }  // namespace
@@ -31,16 +27,12 @@ bool is_locked(const std::string& path) {
 NodesFile::NodesFile(const std::string& path)
     : path_(path.starts_with('/') ? path : current_directory() + "/" + path) {}
 
-NodesFile::~NodesFile() {
-  if (lock_ >= 0) close(lock_);
-}
-
 // The lock has a file of its own, because each save replaces nodes.conf.
 Status NodesFile::lock() {
   constexpr mode_t kMode = 0640;
   const std::string name = path_ + ".lock";
-  lock_ = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kMode);
-  const int error = lock_ >= 0 && flock(lock_, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+  lock_.reset(::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kMode));
+  const int error = lock_.is_open() && flock(lock_.get(), LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
   if (error == EWOULDBLOCK || is_locked(path_)) {
     return Error{"another node uses " + path_ +
                  ": give each node its own dir or cluster-config-file"};
@@ -64,8 +56,7 @@ Result<std::optional<ClusterView>> NodesFile::open() {
 }
 
 Status NodesFile::save(const ClusterView& view) const {
-  int error = aof::replace_file(AT_FDCWD, path_, write_nodes_conf(view));
-  if (error == 0) error = aof::sync_parent(path_);
+  const int error = replace_file_durably(path_, write_nodes_conf(view));
   if (error != 0) return Error{"cannot write " + path_ + ": " + strerror(error)};
   return Ok{};
 }

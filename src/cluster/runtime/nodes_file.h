@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "base/descriptor.h"
 #include "base/result.h"
 #include "server_state/cluster_view.h"
 
@@ -16,9 +17,6 @@ namespace cobnut::cluster {
 class NodesFile {
  public:
   explicit NodesFile(const std::string& path);
-  ~NodesFile();
-  NodesFile(const NodesFile&) = delete;
-  NodesFile& operator=(const NodesFile&) = delete;
 
   // Takes the lock, and reads the file. Nothing: it is missing or empty, so the node is new.
   Result<std::optional<ClusterView>> open();
@@ -29,7 +27,7 @@ class NodesFile {
   Status lock();
 
   const std::string path_;  // absolute
-  int lock_ = -1;
+  Descriptor lock_;
 };
 
 // For a start with cluster-enabled no. An error: the file says that this server is one of several

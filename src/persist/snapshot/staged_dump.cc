@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 
+#include "base/descriptor.h"
 #include "base/files.h"
 #include "persist/log_reserve.h"
 #include "persist/snapshot/dump_file.h"
@@ -16,10 +16,10 @@
 namespace cobnut {
 namespace {
 
-// Opens a new, empty file with the permissions that every dump gets. -1: see errno.
-int create_dump_file(const std::string& path) {
+// Opens a new, empty file with the permissions that every dump gets, or sets errno.
+Descriptor create_dump_file(const std::string& path) {
   unlink(path.c_str());
-  return open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  return Descriptor(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
 }
 
 // Puts `file` in the place of an empty one, with its permissions. That works only if it was opened
@@ -45,23 +45,18 @@ Status copy_and_sync(int from, int to, DiskReserve reserve) {
 }
 
 Status store_under(const std::string& path, int file, DiskReserve reserve) {
-  const int empty = create_dump_file(path);
-  if (empty < 0) return Error{strerror(errno)};
-  close(empty);
+  if (!create_dump_file(path).is_open()) return Error{strerror(errno)};
   if (link_in_place(file, path)) return sync_staged(file);
-  const int copy = create_dump_file(path);
-  if (copy < 0) return Error{strerror(errno)};
-  Status copied = copy_and_sync(file, copy, reserve);
-  close(copy);
-  return copied;
+  const Descriptor copy = create_dump_file(path);
+  if (!copy.is_open()) return Error{strerror(errno)};
+  return copy_and_sync(file, copy.get(), reserve);
 }
 
 }  // namespace
 
 StagedDump::StagedDump(const Options& options)
-    : directory_(options.dir),
-      path_(dump_path(options)),
-      temporary_(directory_ + "/temp-sync-" + std::to_string(getpid()) + ".rdb") {}
+    : path_(dump_path(options)),
+      temporary_(options.dir + "/temp-sync-" + std::to_string(getpid()) + ".rdb") {}
 
 StagedDump::~StagedDump() { unlink(temporary_.c_str()); }
 
@@ -73,12 +68,6 @@ Result<std::unique_ptr<StagedDump>> StagedDump::of(int file, const Options& opti
   return staged;
 }
 
-Status StagedDump::replace() {
-  if (rename(temporary_.c_str(), path_.c_str()) != 0)
-    return Error{"cannot rename " + temporary_ + " to " + path_ + ": " + strerror(errno)};
-  if (const int error = sync_directory(directory_); error != 0)
-    return Error{"cannot sync the folder of " + path_ + ": " + strerror(error)};
-  return Ok{};
-}
+Status StagedDump::replace() { return rename_durably(temporary_, path_); }
 
 }  // namespace cobnut

@@ -1,7 +1,6 @@
 #include "store_program/follow/feed.h"
 
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include <utility>
 
@@ -12,13 +11,9 @@ Feed::Feed(Settings settings, int64_t deadline_ms)
       deadline_ms_(deadline_ms),
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
-Feed::~Feed() {
-  if (wake_fd_ >= 0) close(wake_fd_);
-}
-
 Feed::Events Feed::take_events() {
   eventfd_t wakeups = 0;
-  eventfd_read(wake_fd_, &wakeups);
+  eventfd_read(wake_fd(), &wakeups);
   const MutexLock lock(mutex_);
   return std::exchange(events_, {});
 }
@@ -47,7 +42,7 @@ void Feed::pong() {
 }
 
 void Feed::flush() {
-  if (std::exchange(must_wake_, false)) eventfd_write(wake_fd_, 1);
+  if (std::exchange(must_wake_, false)) eventfd_write(wake_fd(), 1);
 }
 
 void Feed::end(const Failure& cause, bool has_stream_ended) {
@@ -55,7 +50,7 @@ void Feed::end(const Failure& cause, bool has_stream_ended) {
   if (events_.end) return;
   events_.end = cause;
   events_.has_stream_ended = has_stream_ended;
-  eventfd_write(wake_fd_, 1);
+  eventfd_write(wake_fd(), 1);
 }
 
 }  // namespace cobnut::store_program

@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "base/descriptor.h"
 #include "base/mutex.h"
 #include "store_program/driver.h"
 #include "store_program/follow/changes.h"
@@ -23,9 +24,6 @@ class Feed {
 
   // The subscriber must be accepted by `deadline_ms`.
   Feed(Settings settings, int64_t deadline_ms);
-  ~Feed();
-  Feed(const Feed&) = delete;
-  Feed& operator=(const Feed&) = delete;
 
   const Settings& settings() const { return settings_; }
   int64_t deadline_ms() const { return deadline_ms_; }
@@ -33,7 +31,7 @@ class Feed {
   // ---- The subscriber's thread
 
   // It is readable while events wait; -1 if it could not be made.
-  int wake_fd() const { return wake_fd_; }
+  int wake_fd() const { return wake_fd_.get(); }
   Events take_events();
   void ping() { has_ping_ = true; }  // REQUIRES: the previous ping was answered
   void leave() { has_left_ = true; }
@@ -54,7 +52,7 @@ class Feed {
  private:
   const Settings settings_;
   const int64_t deadline_ms_;
-  const int wake_fd_;
+  const Descriptor wake_fd_;
   std::atomic<bool> has_ping_ = false, has_left_ = false;
   bool must_wake_ = false;  // only the stream's thread uses it
 

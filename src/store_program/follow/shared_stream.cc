@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/descriptor.h"
 #include "base/numbers.h"
 #include "base/thread.h"
 
@@ -29,10 +30,6 @@ class SharedStream final : public Subscribers {
  public:
   SharedStream(StreamAddress address, int wake_fd, int notify_fd)
       : address_(std::move(address)), wake_fd_(wake_fd), notify_fd_(notify_fd) {}
-  ~SharedStream() override {
-    close(wake_fd_);
-    close(notify_fd_);
-  }
 
   void add(const std::shared_ptr<Feed>& feed) NEEDS(shared_streams_mutex) {
     feeds_.push_back(feed);
@@ -47,7 +44,7 @@ class SharedStream final : public Subscribers {
     std::erase(arrivals_, feed);
     if (!feeds_.empty()) return wake();
     refuse_arrivals();
-    shutdown(notify_fd_, SHUT_WR);
+    shutdown(notify_fd_.get(), SHUT_WR);
   }
 
   void end(const Failure& cause) {
@@ -56,12 +53,12 @@ class SharedStream final : public Subscribers {
     for (const std::shared_ptr<Feed>& feed : feeds_) feed->end(cause, true);
   }
 
-  void wake() const { send(notify_fd_, "!", 1, MSG_NOSIGNAL); }
-  int wake_fd() const override { return wake_fd_; }
+  void wake() const { send(notify_fd_.get(), "!", 1, MSG_NOSIGNAL); }
+  int wake_fd() const override { return wake_fd_.get(); }
 
   std::vector<std::shared_ptr<Feed>> take_new_feeds() override {
     char wakeups[1024];
-    recv(wake_fd_, wakeups, sizeof(wakeups), 0);
+    recv(wake_fd_.get(), wakeups, sizeof(wakeups), 0);
     const MutexLock lock(shared_streams_mutex);
     return std::exchange(arrivals_, {});
   }
@@ -72,7 +69,7 @@ class SharedStream final : public Subscribers {
   }
 
   const StreamAddress address_;
-  const int wake_fd_, notify_fd_;  // a pair of sockets
+  const Descriptor wake_fd_, notify_fd_;  // a pair of sockets
   bool is_open_ GUARDED_BY(shared_streams_mutex) = true;
   std::vector<std::shared_ptr<Feed>> feeds_ GUARDED_BY(shared_streams_mutex);
   std::vector<std::shared_ptr<Feed>> arrivals_ GUARDED_BY(shared_streams_mutex);

@@ -11,20 +11,16 @@
 #include <optional>
 #include <string>
 
+#include "base/descriptor.h"
 #include "store_program/sql/database.h"
 
 namespace cobnut::store_program {
 
 class SqliteFence {
  public:
-  SqliteFence() = default;
-  SqliteFence(const SqliteFence&) = delete;
-  SqliteFence& operator=(const SqliteFence&) = delete;
-  ~SqliteFence() { release(); }
-
   // REQUIRES: the caller has the database's write lock. After a failure it calls release().
   MaybeFailure take(const std::string& database, const FenceRequest& request, Claim& claim);
-  void release();
+  void release() { file_.reset(); }
   MaybeFailure check() const;  // Q1
   bool has_successor() const { return read_token().value_or(token_) != token_; }
 
@@ -34,7 +30,7 @@ class SqliteFence {
 
   std::string path_;
   std::string token_;
-  int file_ = -1;  // open while the session holds the name
+  Descriptor file_;  // open while the session holds the name
 };
 
 }  // namespace cobnut::store_program

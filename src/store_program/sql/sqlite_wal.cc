@@ -13,6 +13,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/descriptor.h"
 #include "base/mutex.h"
 #include "store_program/serving.h"
 
@@ -25,17 +26,13 @@ class PinnedFile {
  public:
   explicit PinnedFile(const std::string& path, int mode = O_PATH)
       : descriptor_(open(path.c_str(), mode | O_CLOEXEC)) {}
-  PinnedFile(PinnedFile&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-  ~PinnedFile() {
-    if (exists()) close(descriptor_);
-  }
 
-  bool exists() const { return descriptor_ >= 0; }
-  int descriptor() const { return descriptor_; }
+  bool exists() const { return descriptor_.is_open(); }
+  int descriptor() const { return descriptor_.get(); }
 
   struct stat status() const {
     struct stat own {};
-    if (exists()) fstat(descriptor_, &own);
+    if (exists()) fstat(descriptor(), &own);
     return own;
   }
 
@@ -47,7 +44,7 @@ class PinnedFile {
   }
 
  private:
-  int descriptor_;
+  Descriptor descriptor_;
 };
 
 struct FileWithWal {

@@ -43,32 +43,6 @@ int for_each_name(const std::string& directory, const std::function<void(const c
 
 }  // namespace
 
-int sync_file(const std::string& path) {
-  const int file = open(path.c_str(), O_RDWR | O_CLOEXEC);
-  const int error = file >= 0 && fsync(file) == 0 ? 0 : errno;
-  if (file >= 0) close(file);
-  return error;
-}
-
-int sync_parent(const std::string& path) {
-  const int error = sync_directory(parent_of(path));
-  return error == EACCES ? 0 : error;
-}
-
-int replace_file(int directory, const std::string& name, Bytes content) {
-  const std::string fresh = name + ".new";
-  const int file =
-      openat(directory, fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kNewFile);
-  if (file < 0) return errno;
-  const ssize_t written = pwrite(file, content.data(), content.size(), 0);
-  int error = written < 0 ? errno : written < static_cast<ssize_t>(content.size()) ? ENOSPC : 0;
-  if (error == 0 && fdatasync(file) != 0) error = errno;
-  close(file);
-  if (error == 0 && renameat(directory, fresh.c_str(), directory, name.c_str()) != 0) error = errno;
-  if (error != 0) unlinkat(directory, fresh.c_str(), 0);
-  return error;
-}
-
 int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
                FileHeader::Kind kind) {
   numbers->clear();
@@ -102,21 +76,16 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
 }
 
 Status LogDirectory::lock() {
-  lock_ = openat(directory_, kLockName, O_RDWR | O_CREAT | O_CLOEXEC, kNewFile);
-  if (lock_ < 0) return file_error(path_, "cannot write to the folder of the data log");
+  lock_.reset(openat(descriptor(), kLockName, O_RDWR | O_CREAT | O_CLOEXEC, kNewFile));
+  if (!lock_.is_open()) return file_error(path_, "cannot write to the folder of the data log");
   int result = 0;
   do {
-    result = flock(lock_, LOCK_EX | LOCK_NB);
+    result = flock(lock_.get(), LOCK_EX | LOCK_NB);
   } while (result != 0 && errno == EINTR);
   if (result == 0) return Ok{};
   if (errno == EWOULDBLOCK)
     return Error{path_ + ": another server uses this data log; give this one another dir"};
   return file_error(path_, "cannot lock the folder of the data log");
-}
-
-LogDirectory::~LogDirectory() {
-  if (lock_ >= 0) close(lock_);
-  close(directory_);
 }
 
 Result<std::map<uint32_t, uint64_t>> LogDirectory::sizes(FileHeader::Kind kind) const {
@@ -126,7 +95,7 @@ Result<std::map<uint32_t, uint64_t>> LogDirectory::sizes(FileHeader::Kind kind) 
   std::map<uint32_t, uint64_t> sizes;
   for (const uint32_t number : numbers) {
     struct stat file_stat {};
-    if (fstatat(directory_, file_name(number, kind).c_str(), &file_stat, 0) != 0)
+    if (fstatat(descriptor(), file_name(number, kind).c_str(), &file_stat, 0) != 0)
       return file_error(path_ + "/" + file_name(number, kind), "cannot look at this file");
     sizes[number] = static_cast<uint64_t>(file_stat.st_size);
   }
@@ -142,11 +111,11 @@ Result<uint32_t> LogDirectory::next_number() const {
 }
 
 bool LogDirectory::has(uint32_t number, FileHeader::Kind kind) const {
-  return faccessat(directory_, file_name(number, kind).c_str(), F_OK, 0) == 0;
+  return faccessat(descriptor(), file_name(number, kind).c_str(), F_OK, 0) == 0;
 }
 
 int LogDirectory::remove(uint32_t number, FileHeader::Kind kind) const {
-  return unlinkat(directory_, file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
+  return unlinkat(descriptor(), file_name(number, kind).c_str(), 0) == 0 ? 0 : errno;
 }
 
 void LogDirectory::remove_provisional_files() const {
@@ -154,11 +123,11 @@ void LogDirectory::remove_provisional_files() const {
     Bytes final_name = name;
     if (!final_name.ends_with(kProvisionalSuffix)) return;
     final_name.remove_suffix(strlen(kProvisionalSuffix));
-    if (number_in(final_name, FileHeader::Kind::kLog) != 0) unlinkat(directory_, name, 0);
+    if (number_in(final_name, FileHeader::Kind::kLog) != 0) unlinkat(descriptor(), name, 0);
   });
 }
 
-uint64_t LogDirectory::free_bytes() const { return free_disk_of(directory_); }
+uint64_t LogDirectory::free_bytes() const { return free_disk_of(descriptor()); }
 
 // ---- a file
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/descriptor.h"
 #include "base/files.h"
 #include "base/result.h"
 #include "persist/aof/files/log_format.h"
@@ -20,15 +21,6 @@
 namespace cobnut::aof {
 
 inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
-
-// Brings to disk what was written to a file.
-int sync_file(const std::string& path);
-// Syncs the parent of a directory that may be new. A parent that may not be read cannot be synced,
-// which is no error.
-int sync_parent(const std::string& path);
-
-// Gives a small file new content, all or nothing. The disk has it when the directory is synced.
-int replace_file(int directory, const std::string& name, Bytes content);
 
 constexpr char kLockName[] = "lock";  // the file that LogDirectory locks
 
@@ -56,20 +48,17 @@ class LogDirectory {
   // Makes the directory if it is missing, and locks it until the object goes. The error says what
   // to do.
   static Result<std::unique_ptr<LogDirectory>> open(const std::string& path);
-  ~LogDirectory();
-  LogDirectory(const LogDirectory&) = delete;
-  LogDirectory& operator=(const LogDirectory&) = delete;
 
   const std::string& path() const { return path_; }
   std::string path_of(uint32_t number) const { return path_ + "/" + file_name(number); }
-  int descriptor() const { return directory_; }
+  int descriptor() const { return directory_.get(); }
   // Bytes of the files, by their numbers.
   Result<std::map<uint32_t, uint64_t>> sizes(FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   // The first file number of a new log. It is above all files that exist, or that the directory
   // names (log_newest.h).
   Result<uint32_t> next_number() const;
   // Makes the creation and deletion of files durable.
-  int sync() const { return sync_directory(directory_); }
+  int sync() const { return sync_directory(descriptor()); }
   bool has(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   int remove(uint32_t number, FileHeader::Kind kind = FileHeader::Kind::kLog) const;
   // Those that a start has not taken over follow a gap in the stream.
@@ -82,8 +71,8 @@ class LogDirectory {
   Status lock();
 
   const std::string path_;
-  const int directory_;
-  int lock_ = -1;
+  const Descriptor directory_;
+  Descriptor lock_;
 };
 
 class StreamFile {

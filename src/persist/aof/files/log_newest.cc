@@ -7,7 +7,8 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "persist/aof/files/log_files.h"
+#include "base/descriptor.h"
+#include "base/files.h"
 
 namespace cobnut::aof {
 namespace {
@@ -27,13 +28,11 @@ uint64_t number_after(const std::string& line, const char* name) {
 Result<NewestFile> read_newest(const std::string& directory) {
   constexpr size_t kBytesMax = 256;
   const std::string path = directory + "/" + kNewestName;
-  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0 && (errno == ENOENT || errno == ENOTDIR)) return NewestFile{};
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.is_open() && (errno == ENOENT || errno == ENOTDIR)) return NewestFile{};
   char bytes[kBytesMax];
-  const ssize_t got = file < 0 ? -1 : pread(file, bytes, sizeof bytes, 0);
-  const int error = errno;
-  if (file >= 0) close(file);
-  if (got < 0) return Error{"cannot read " + path + ": " + strerror(error)};
+  const ssize_t got = file.is_open() ? pread(file.get(), bytes, sizeof bytes, 0) : -1;
+  if (got < 0) return Error{"cannot read " + path + ": " + strerror(errno)};
   const std::string line(bytes, static_cast<size_t>(got));
   const NewestFile newest{
       .number = static_cast<uint32_t>(number_after(line, "file=")),

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/descriptor.h"
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_files.h"
 
@@ -41,13 +42,11 @@ Result<StoredFile> look_at(const std::string& path, uint32_t number,
   StoredFile found;
   found.number = number;
   char bytes[FileHeader::kBytes];
-  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   struct stat file_stat {};
-  const bool opened = file >= 0 && fstat(file, &file_stat) == 0;
-  const ssize_t got = opened ? pread(file, bytes, sizeof bytes, 0) : -1;
-  const int error = errno;
-  if (file >= 0) close(file);
-  if (got < 0) return Error{"cannot read " + path + ": " + strerror(error)};
+  const bool opened = file.is_open() && fstat(file.get(), &file_stat) == 0;
+  const ssize_t got = opened ? pread(file.get(), bytes, sizeof bytes, 0) : -1;
+  if (got < 0) return Error{"cannot read " + path + ": " + strerror(errno)};
   found.bytes = static_cast<uint64_t>(file_stat.st_size);
   const Bytes head(bytes, static_cast<size_t>(got));
   auto header = decode_file_header(head);
