@@ -4,25 +4,22 @@
 
 #include <poll.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <csignal>
-#include <cstring>
 #include <utility>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "base/mutex.h"
 #include "base/numbers.h"
 #include "config/options.h"
-#include "store/child_program.h"
+#include "io/child_process.h"
 #include "store_protocol/bucket_protocol.h"
 
 namespace cobnut::archive {
 namespace {
 
 constexpr int kChildSilenceSecondsMax = 60;  // a child that makes progress says so each second
-constexpr int kChildExitMsMax = 1'000;       // a device can delay even SIGKILL
 constexpr int kSocketBufferBytes = 1 << 20;  // saves context switches; the kernel may grant less
 constexpr char kTransferCancelled[] = "the transfer was cancelled";
 
@@ -36,7 +33,6 @@ class ChildBucket final : public Bucket {
                   {"credentials-file", options.archive_credentials_file},
                   {"instance-role", options.archive_instance_role ? "yes" : "no"},
                   {"ca-file", options.archive_ca_file}} {}
-  ~ChildBucket() override { end_child(); }
 
   Status put(const std::string& name, Bytes content) override {
     return status_of("write", name, call(BucketMessage::kPut, name, content));
@@ -60,7 +56,7 @@ class ChildBucket final : public Bucket {
   void cancel() override {
     const MutexLock lock(mutex_);
     is_cancelled_ = true;
-    if (socket_ >= 0) shutdown(socket_, SHUT_RDWR);
+    if (socket_.is_open()) shutdown(socket_.get(), SHUT_RDWR);
   }
 
  private:
@@ -78,18 +74,20 @@ class ChildBucket final : public Bucket {
     if (!has_idle_child()) {
       if (const Status started = start_child(); !started) return failure(started.error());
       for (const auto& [setting, value] : settings_) {
-        if (const int error = send_bucket_message(socket_, BucketMessage::kSetting, setting, value))
-          return give_up(error);
+        const int error =
+            send_bucket_message(socket_.get(), BucketMessage::kSetting, setting, value);
+        if (error != 0) return give_up(error);
       }
     }
-    if (const int error = send_bucket_message(socket_, kind, name, content)) return give_up(error);
+    if (const int error = send_bucket_message(socket_.get(), kind, name, content))
+      return give_up(error);
     return next_reply();
   }
 
   BucketMessage next_reply() {
     BucketMessage reply;
     do {
-      if (const int error = receive_bucket_message(socket_, reply)) return give_up(error);
+      if (const int error = receive_bucket_message(socket_.get(), reply)) return give_up(error);
     } while (reply.kind == BucketMessage::kWorking);
     return reply;
   }
@@ -100,53 +98,41 @@ class ChildBucket final : public Bucket {
     if (error == EAGAIN)
       return failure("cobnut-store has not answered for " + to_text(kChildSilenceSecondsMax) +
                      " s");
-    if (error == EPIPE && status) return failure(store::end_of(*status));
-    return failure(store::system_error("cannot talk to cobnut-store", error).message);
+    if (error == EPIPE && status) return failure(describe_child_end(*status));
+    return failure(errno_error("cannot talk to cobnut-store", error).message);
   }
 
   // An idle child sends nothing, so any event means that it has ended.
   bool has_idle_child() const {
-    pollfd watched{.fd = socket_, .events = POLLIN};
-    return socket_ >= 0 && poll(&watched, 1, 0) == 0;
+    pollfd watched{.fd = socket_.get(), .events = POLLIN};
+    return socket_.is_open() && poll(&watched, 1, 0) == 0;
   }
 
   Status start_child() {
     end_child();
-    if (child_ != 0) return Error{"the previous cobnut-store still hangs in the kernel"};
+    if (child_.exists()) return Error{"the previous cobnut-store still hangs in the kernel"};
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-      return store::system_error("cannot make a socket for cobnut-store");
+      return errno_error("cannot make a socket for cobnut-store");
     const timeval silence{.tv_sec = kChildSilenceSecondsMax};
     setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence);
     setsockopt(ends[0], SOL_SOCKET, SO_SNDTIMEO, &silence, sizeof silence);
     setsockopt(ends[0], SOL_SOCKET, SO_SNDBUF, &kSocketBufferBytes, sizeof kSocketBufferBytes);
-    Result<pid_t> child = store::spawn_with_arguments({"bucket"}, ends[1], STDERR_FILENO, -1);
-    close(ends[1]);
+    const Descriptor theirs(ends[1]);
     set_socket(ends[0]);
-    RETURN_IF_ERROR(child);
-    child_ = *child;
-    return Ok{};
+    return child_.start({"bucket"}, theirs.get(), STDERR_FILENO);
   }
 
-  // Returns the status of waitpid(). A child that does not end stays in `child_`.
+  // Returns the status of waitpid(), if a child has ended.
   std::optional<int> end_child() {
     set_socket(-1);
-    if (child_ == 0) return std::nullopt;
-    kill(child_, SIGKILL);
-    int status = 0;
-    for (int waited_ms = 0; waitpid(child_, &status, WNOHANG) == 0; waited_ms++) {
-      if (waited_ms == kChildExitMsMax) return std::nullopt;
-      poll(nullptr, 0, 1);
-    }
-    child_ = 0;
-    return status;
+    return child_.kill();
   }
 
   void set_socket(int socket) {
     const MutexLock lock(mutex_);
-    if (socket_ >= 0) close(socket_);
-    socket_ = socket;
-    if (socket_ >= 0 && is_cancelled_) shutdown(socket_, SHUT_RDWR);
+    socket_.reset(socket);
+    if (socket_.is_open() && is_cancelled_) shutdown(socket_.get(), SHUT_RDWR);
   }
   bool is_cancelled() {
     const MutexLock lock(mutex_);
@@ -154,9 +140,9 @@ class ChildBucket final : public Bucket {
   }
 
   const std::vector<std::pair<Bytes, std::string>> settings_;
-  pid_t child_ = 0;
+  ChildProcess child_;
   Mutex mutex_;
-  int socket_ = -1;  // only the owner changes it, and holds the mutex for that
+  Descriptor socket_;  // only the owner changes it, and holds the mutex for that
   bool is_cancelled_ GUARDED_BY(mutex_) = false;
 };
 

@@ -1,16 +1,15 @@
-// Starts cobnut-store, and reads what it prints. Any thread.
+// Gives cobnut-store the settings of a map, and reads what it prints. Any thread.
 #pragma once
 
-#include <sys/types.h>
-
-#include <cerrno>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "base/result.h"
 #include "config/map_definition.h"
+#include "io/child_process.h"
 
 namespace cobnut::store {
 
@@ -23,22 +22,12 @@ std::string settings_of(const StoreSource& source, int64_t timeout_ms, Bytes key
 std::vector<std::string> setting_words(const StoreSource& source, int64_t timeout_ms,
                                        Bytes key_prefix);
 
-struct ChildProcess {
-  pid_t pid;
-  int settings;  // the end of its stdin
-};
-
-// It has a process group of its own, so that Ctrl-C does not end it before the outbox is drained.
-// `input` becomes its stdin, and `told` its stderr. `listener` may be -1.
-Result<pid_t> spawn_with_arguments(std::vector<std::string> argv, int input, int told,
-                                   int listener);
-// The same for the store of a map. Without a listener, it checks `settings` and ends.
-Result<ChildProcess> spawn_program(const std::string& kind, Bytes settings, int told, int listener);
+// Starts `child` with a pipe as its stdin, which holds `settings`. Returns the other end of that
+// pipe. The child exits when it is closed.
+Result<Descriptor> start_with_settings(ChildProcess& child, std::vector<std::string> argv,
+                                       Bytes settings, int errors, int listener = -1);
 
 // Calls `take` for each line until the pipe ends, and closes it. A long line comes in parts.
 void read_lines(int pipe, const std::function<void(const std::string&)>& take);
-
-std::string end_of(int status);  // a status of waitpid(), in words
-Error system_error(const std::string& what, int error = errno);
 
 }  // namespace cobnut::store

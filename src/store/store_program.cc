@@ -3,12 +3,10 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <csignal>
 #include <cstdlib>
 #include <fstream>
 #include <utility>
@@ -18,18 +16,16 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mutex.h"
+#include "base/numbers.h"
 #include "base/shared_by_key.h"
 #include "base/text.h"
 #include "base/thread.h"
 #include "resp/request_encoder.h"
 #include "store/child_program.h"
+#include "store_protocol/stderr_lines.h"
 
 namespace cobnut::store {
 namespace {
-
-void close_descriptor(int& descriptor) {
-  if (descriptor >= 0) close(std::exchange(descriptor, -1));
-}
 
 // REQUIRES: the path fits.
 sockaddr_un address_of(const std::string& path) {
@@ -45,13 +41,12 @@ std::string path_of_descriptor(int descriptor) {
 
 // The socket does not block.
 Result<int> connect_to_store(const std::string& path, const std::string& shown) {
-  const int link = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  Descriptor link(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const sockaddr_un address = address_of(path);
-  if (link >= 0 && connect(link, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
-    return link;
-  const Error error = system_error("cannot connect to " + shown);
-  if (link >= 0) close(link);
-  return error;
+  if (!link.is_open() ||
+      connect(link.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
+    return errno_error("cannot connect to " + shown);
+  return link.release();
 }
 
 // Binds the socket in a new private directory, and removes both names again. Returns a descriptor
@@ -64,48 +59,45 @@ Result<int> listen_without_name(int socket) {
     if (mkdtemp(directory.data()) != nullptr) break;
   }
   const int opened = open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
-  if (opened < 0) return system_error("cannot make a directory for the socket of cobnut-store");
+  if (opened < 0) return errno_error("cannot make a directory for the socket of cobnut-store");
   const std::string path = path_of_descriptor(opened) + "/socket";
   const sockaddr_un address = address_of(path);
   const bool listens =
       bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
       listen(socket, SOMAXCONN) == 0;
   const int file = listens ? open(path.c_str(), O_PATH | O_CLOEXEC) : -1;
-  const Error error = system_error("cannot make the socket of cobnut-store");
+  const Error error = errno_error("cannot make the socket of cobnut-store");
   unlink(path.c_str());
   close(opened);
   rmdir(directory.c_str());
   return file >= 0 ? Result<int>(file) : error;
 }
 
-// A line about one map begins with its name and a tab.
+// A line about one map states the map and its level (store_protocol/stderr_lines.h).
 void log_child_stderr(const std::string& line) {
   const size_t tab = line.find('\t');
-  const std::string text = tab == Bytes::npos
-                               ? ": " + line
-                               : " of map '" + line.substr(0, tab) + "': " + line.substr(tab + 1);
-  if (line.ends_with("\tthe store works again")) {
-    log::info("store", "cobnut-store%s", text.c_str());
+  if (tab == Bytes::npos) return log::warning("store", "cobnut-store: %s", line.c_str());
+  const std::string map = line.substr(0, tab), text = line.substr(tab + 1);
+  if (text.starts_with(kNoticeTag)) {
+    log::info("store", "cobnut-store of map '%s': %s", map.c_str(), &text[kNoticeTag.size()]);
   } else {
-    log::warning("store", "cobnut-store%s", text.c_str());
+    log::warning("store", "cobnut-store of map '%s': %s", map.c_str(), text.c_str());
   }
 }
 
 // Starts the thread that copies a pipe into the log, and returns the pipe's other end. That does
 // not block, so a log that hangs costs cobnut-store its lines, and holds up no request.
-Result<int> start_logger(Thread* logger) {
+Result<Descriptor> start_logger(Thread* logger) {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return system_error("cannot make a pipe for cobnut-store");
-  fcntl(ends[1], F_SETFL, O_NONBLOCK);
+  if (pipe2(ends, O_CLOEXEC) != 0) return errno_error("cannot make a pipe for cobnut-store");
+  Descriptor reading(ends[0]), writing(ends[1]);
+  fcntl(writing.get(), F_SETFL, O_NONBLOCK);
   Result<Thread> thread =
-      start_thread("store-log", [pipe = ends[0]] { read_lines(pipe, log_child_stderr); });
-  if (thread.ok()) {
-    *logger = std::move(*thread);
-    return ends[1];
-  }
-  close(ends[0]);
-  close(ends[1]);
-  return Error{thread.error()};
+      start_thread("store-log", [pipe = reading.get()] { read_lines(pipe, log_child_stderr); });
+  RETURN_IF_ERROR(thread);
+  static_cast<void>(reading.release());  // The thread closes it.
+  *logger = std::move(*thread);
+  return writing;
 }
 
 }  // namespace
@@ -133,11 +125,11 @@ class StoreProgram::Process {
 
   const std::string kind_;
   Mutex mutex_;
-  pid_t child_ GUARDED_BY(mutex_) = 0;
-  int socket_file_ GUARDED_BY(mutex_) = -1;  // an O_PATH descriptor
-  int input_ GUARDED_BY(mutex_) = -1;        // the end of its stdin
-  Thread logger_ GUARDED_BY(mutex_);         // ends after the child
-  uint32_t starts_ GUARDED_BY(mutex_) = 0;   // since its last answer
+  ChildProcess child_ GUARDED_BY(mutex_);
+  Descriptor socket_file_ GUARDED_BY(mutex_);  // an O_PATH descriptor
+  Descriptor input_ GUARDED_BY(mutex_);        // the end of its stdin
+  Thread logger_ GUARDED_BY(mutex_);           // ends after the child
+  uint32_t starts_ GUARDED_BY(mutex_) = 0;     // since its last answer
   int64_t started_ms_ GUARDED_BY(mutex_) = 0;
   std::string last_end_ GUARDED_BY(mutex_);
 };
@@ -151,42 +143,40 @@ std::shared_ptr<StoreProgram::Process> StoreProgram::Process::of(const StoreSour
 
 StoreProgram::Process::~Process() {
   const MutexLock lock(mutex_);
-  if (child_ != 0) {
-    kill(child_, SIGKILL);  // it keeps no state, and a driver may hang
-    waitpid(child_, nullptr, 0);
-  }
+  child_.kill();  // It keeps no state, and a driver may hang.
+  // A child that hangs in the kernel keeps its stderr open, so its logger cannot be joined.
+  if (child_.exists()) logger_.detach();
   close_all();
 }
 
-// REQUIRES: no child runs.
 void StoreProgram::Process::close_all() {
-  close_descriptor(socket_file_);
-  close_descriptor(input_);
+  socket_file_.reset();
+  input_.reset();
   if (logger_.joinable()) logger_.join();
 }
 
 Status StoreProgram::Process::start() {
-  const int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (listener < 0) return system_error("cannot make the socket of cobnut-store");
-  Result<int> file = listen_without_name(listener);
-  if (file.ok()) socket_file_ = *file;
-  Result<int> told = file.ok() ? start_logger(&logger_) : Error{file.error()};
-  Result<ChildProcess> child =
-      told.ok() ? spawn_program(kind_, "", *told, listener) : Error{told.error()};
-  if (told.ok()) close(*told);
-  close(listener);
-  RETURN_IF_ERROR(child);
-  child_ = child->pid;
-  input_ = child->settings;
+  const Descriptor listener(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!listener.is_open()) return errno_error("cannot make the socket of cobnut-store");
+  Result<int> file = listen_without_name(listener.get());
+  RETURN_IF_ERROR(file);
+  socket_file_.reset(*file);
+  Result<Descriptor> errors = start_logger(&logger_);
+  RETURN_IF_ERROR(errors);
+  Result<Descriptor> input = start_with_settings(
+      child_, {kind_, "--many-maps", "--listen-fd", to_text(ChildProcess::kListenFd)}, "",
+      errors->get(), listener.get());
+  RETURN_IF_ERROR(input);
+  input_ = std::move(*input);
   return Ok{};
 }
 
 Status StoreProgram::Process::keep_running(const std::string& shown_name) {
-  int status = 0;
-  if (child_ != 0 && waitpid(child_, &status, WNOHANG) == 0) return Ok{};
+  const std::optional<int> status = child_.wait(0);
+  if (child_.exists()) return Ok{};
   close_all();
-  if (std::exchange(child_, 0) != 0) {
-    last_end_ = end_of(status);
+  if (status) {
+    last_end_ = describe_child_end(*status);
     log::warning("store", "map '%s': %s, and is started again", shown_name.c_str(),
                  last_end_.c_str());
   }
@@ -202,7 +192,7 @@ Status StoreProgram::Process::keep_running(const std::string& shown_name) {
 Result<int> StoreProgram::Process::connect(const std::string& shown_name) {
   const MutexLock lock(mutex_);
   RETURN_IF_ERROR(keep_running(shown_name));
-  return connect_to_store(path_of_descriptor(socket_file_), "cobnut-store");
+  return connect_to_store(path_of_descriptor(socket_file_.get()), "cobnut-store");
 }
 
 void StoreProgram::Process::note_answer() {

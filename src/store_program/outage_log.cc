@@ -16,7 +16,7 @@ void OutageLog::note_failure(unsigned needs, Bytes cause) {
     return;
   if (logged_causes_.size() == kToldCausesMax) logged_causes_.pop_front();
   logged_causes_.push_back(line);
-  tell_(line);
+  tell_(Level::kWarning, line);
 }
 
 void OutageLog::note_success(unsigned needs) {
@@ -24,7 +24,7 @@ void OutageLog::note_success(unsigned needs) {
   failing_ &= ~needs;
   if (failing_ != 0 || logged_causes_.empty()) return;
   logged_causes_.clear();
-  tell_("the store works again");
+  tell_(Level::kNotice, "the store works again");
 }
 
 }  // namespace cobnut::store_program

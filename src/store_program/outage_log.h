@@ -24,14 +24,16 @@ class OutageLog {
     kDelete = 16,
   };
 
-  explicit OutageLog(std::function<void(Bytes)> tell) : tell_(std::move(tell)) {}
+  enum class Level : uint8_t { kNotice, kWarning };
+
+  explicit OutageLog(std::function<void(Level, Bytes)> tell) : tell_(std::move(tell)) {}
 
   // `needs` has bits of Need.
   void note_failure(unsigned needs, Bytes cause);
   void note_success(unsigned needs);
 
  private:
-  const std::function<void(Bytes)> tell_;
+  const std::function<void(Level, Bytes)> tell_;
   Mutex mutex_;
   unsigned failing_ GUARDED_BY(mutex_) = 0;
   std::deque<std::string> logged_causes_ GUARDED_BY(mutex_);  // the latest ones in this outage

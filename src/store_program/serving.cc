@@ -20,6 +20,7 @@
 #include "store_program/client_session.h"
 #include "store_program/follow/streams.h"
 #include "store_program/one_line.h"
+#include "store_protocol/stderr_lines.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store_program {
@@ -85,8 +86,11 @@ void converse(const std::shared_ptr<ServedMap>& first, const ClientSession::MapM
 Result<std::shared_ptr<ServedMap>> parse_map(Bytes kind, const std::vector<std::string>& argv) {
   const std::string name = printable(argv[0]);
   static SharedByKey<std::vector<std::string>, OutageLog> outages;
-  const std::shared_ptr<OutageLog> outage = outages.get(
-      argv, [name](Bytes line) { fputs((name + "\t" + one_line(line) + "\n").c_str(), stderr); });
+  const auto tell = [name](OutageLog::Level level, Bytes line) {
+    const std::string tag(level == OutageLog::Level::kNotice ? kNoticeTag : "");
+    fputs((name + "\t" + tag + one_line(line) + "\n").c_str(), stderr);
+  };
+  const std::shared_ptr<OutageLog> outage = outages.get(argv, tell);
   Result<Settings> settings = parse_settings(kind, std::span(argv).subspan(1));
   if (!settings) {
     outage->note_failure(OutageLog::kReader, settings.error());
@@ -202,7 +206,8 @@ Result<int> inherited_listener(Bytes number) {
 }
 
 void serve(const Settings& settings, int listener, bool ends_with_stdin) {
-  static const auto outage = std::make_shared<OutageLog>(tell_operator);
+  static const auto outage =
+      std::make_shared<OutageLog>([](OutageLog::Level, Bytes line) { tell_operator(line); });
   accept_clients(listener, ends_with_stdin, kClientsMax, [&settings](int socket) {
     converse(std::make_shared<ServedMap>(ServedMap{settings, outage}), {}, socket, {});
   });

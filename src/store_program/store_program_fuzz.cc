@@ -71,8 +71,8 @@ cobnut_result echo_get(void* state, cobnut_bytes key, cobnut_bytes* value, int64
 }
 
 std::string replies_of_session(Bytes requests, bool has_hashes, size_t piece_size) {
-  const auto outage =
-      std::make_shared<OutageLog>([](Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
+  const auto outage = std::make_shared<OutageLog>(
+      [](OutageLog::Level, Bytes line) { ASSERT(line.find('\n') == Bytes::npos); });
   const auto map_of = [&](bool hashes) {
     return std::make_shared<ServedMap>(ServedMap{
         {.columns = {.value = hashes ? "" : "body"}}, outage, std::make_unique<EchoDriver>()});

@@ -54,6 +54,7 @@ LIBRARIES = [
     (r"(libpq-fe|mysql\w*|errmsg|sqlite3)\.h|curl/.*", r"src/store_program/.*",
      "the server links no driver of a store"),
     (r"store_program/.*", r"src/store_program/.*", "cobnut-store is a program of its own"),
+    (r"store/.*", r"(?!src/archive/).*", "the archive needs nothing of the stores"),
     (r"doctest/.*|doctest\.h", TESTS, "doctest is for tests only"),
     (r"toml\+\+/.*|toml\.hpp", r"src/.*", "toml++ is for one file of src"),
 ]

@@ -41,25 +41,25 @@ StoreCheck check_store(const MapDefinition& map) {
     return link.ok() ? StoreCheck{kGood} : StoreCheck{kUnavailable, printable(link.error())};
   }
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, system_error("cannot make a pipe").message};
+  if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, errno_error("cannot make a pipe").message};
   const Bytes key_prefix = map.store.strips_prefix ? Bytes() : prefix_of_map(map.name);
   std::vector<std::string> words =
       setting_words(map.store, map.store_tuning.timeout_ms, key_prefix);
   if (map.store.mirrors) words.insert(words.end(), {"mirror", "yes"});
   const std::string settings = encode_request(std::vector<Bytes>(words.begin(), words.end()));
-  Result<ChildProcess> child = spawn_program(map.store.kind, settings, ends[1], -1);
+  ChildProcess child;
+  const Result<Descriptor> input = start_with_settings(
+      child, {map.store.kind, "--settings-from-stdin", "--report"}, settings, ends[1]);
   close(ends[1]);
   StoreCheck check{kGood};
   read_lines(ends[0], [&](const std::string& line) { add_reported_line(line, check); });
-  if (!child.ok()) return {kWrong, child.error()};
-  int status = 0;
-  const bool has_ended = waitpid(child->pid, &status, 0) == child->pid;
-  const Error error = system_error("cannot learn how cobnut-store has ended");
-  close(child->settings);
-  if (!has_ended) return {kWrong, error.message};
-  if (status == 0) return check;
-  check.outcome = WIFEXITED(status) && WEXITSTATUS(status) == 2 ? kUnavailable : kWrong;
-  if (check.cause.empty()) check.cause = end_of(status);
+  if (!input.ok()) return {kWrong, input.error()};
+  constexpr int kExitWaitMs = 10'000;  // It has closed its stderr, so it is exiting already.
+  const std::optional<int> status = child.wait(kExitWaitMs);
+  if (!status) return {kWrong, "cannot learn how cobnut-store has ended"};
+  if (*status == 0) return check;
+  check.outcome = WIFEXITED(*status) && WEXITSTATUS(*status) == 2 ? kUnavailable : kWrong;
+  if (check.cause.empty()) check.cause = describe_child_end(*status);
   return check;
 }
 
