@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/bytes.h"
+#include "base/utf8.h"
 #include "script/interrupt_check.h"
 #include "script/json_library.h"
 
@@ -43,27 +44,6 @@ int hex_number(const char* digits) {
       return -1;
   }
   return number;
-}
-
-char* put_utf8(char* to, int point) {
-  const auto put = [&to](int byte) { *to++ = static_cast<char>(byte); };
-  if (point < 0x80) {
-    put(point);
-    return to;
-  }
-  if (point < 0x800) {
-    put(point >> 6 | 0xc0);
-  } else {
-    if (point < 0x10000) {
-      put(point >> 12 | 0xe0);
-    } else {
-      put(point >> 18 | 0xf0);
-      put((point >> 12 & 63) | 0x80);
-    }
-    put((point >> 6 & 63) | 0x80);
-  }
-  put((point & 63) | 0x80);
-  return to;
 }
 
 char meaning_of_escape(char letter) {

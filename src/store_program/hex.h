@@ -1,6 +1,7 @@
 // Bytes as pairs of hexadecimal digits: for cursors, URLs and PostgreSQL's bytea.
 #pragma once
 
+#include <cctype>
 #include <charconv>
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,22 @@ inline std::string to_hex(Bytes bytes) {
     hex += kDigits[byte & 15];
   }
   return hex;
+}
+
+// Encodes all but RFC 3986's unreserved characters and those in `kept`. The digits are in upper
+// case, which is the canonical form of AWS's Signature Version 4.
+inline std::string percent_encoded(Bytes text, Bytes kept = {}) {
+  std::string encoded;
+  for (const char c : text) {
+    const bool is_unreserved =
+        isalnum(static_cast<uint8_t>(c)) != 0 || Bytes("-._~").find(c) != Bytes::npos;
+    if (is_unreserved || kept.find(c) != Bytes::npos) {
+      encoded += c;
+    } else {
+      encoded.append("%").append(to_hex({&c, 1}));
+    }
+  }
+  return encoded;
 }
 
 inline std::optional<std::string> from_hex(Bytes hex) {

@@ -2,15 +2,12 @@
 // stay open. Errors name neither the URL nor libcurl's details, which may contain a password.
 #ifdef COBNUT_HAS_HTTP
 
-#include <curl/curl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cstdlib>
 #include <list>
 
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "store_program/curl_request.h"
 #include "store_program/driver.h"
 #include "store_program/http_text.h"
 
@@ -48,27 +45,14 @@ struct Exchange {
 // The body of a 202 tells of work in progress, and that of a 206 is only a part.
 bool lacks_whole_value(long status) { return status == 202 || status == 206; }
 
-struct Transfer {
+struct Transfer : CurlRequest {
+  explicit Transfer(Exchange& served) : exchange(served) {}
+
   Exchange& exchange;
-  std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy{curl_easy_init(), curl_easy_cleanup};
-  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers{nullptr, curl_slist_free_all};
   std::string body;
 
-  void add_header(const std::string& line) {
-    headers.reset(curl_slist_append(headers.release(), line.c_str()));
-  }
-  long status() const {
-    long code = 0;
-    curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &code);
-    return code;
-  }
   bool brings_value() const {
     return exchange.write == nullptr && status() / 100 == 2 && !lacks_whole_value(status());
-  }
-  std::optional<std::string> header(const char* name, size_t line = 0) const {
-    curl_header* found = nullptr;
-    if (curl_easy_header(easy.get(), name, line, CURLH_HEADER, -1, &found) != CURLHE_OK) return {};
-    return found->value;
   }
   std::string header_list(const char* name) const {
     std::string list;
@@ -321,7 +305,7 @@ class HttpDriver final : public Driver {
       while (may_begin() && (!is_paced || pace_.wait_ms() == 0)) {
         if (is_paced) pace_.note_begun();
         Exchange& exchange = exchanges[begun++];
-        transfers.push_back({exchange});
+        transfers.emplace_back(exchange);
         exchange.failure = begin(transfers.back());
         stops = exchange.failure.has_value();
         if (stops) transfers.pop_back();
@@ -332,10 +316,10 @@ class HttpDriver final : public Driver {
       curl_multi_perform(multi_.get(), &unused);
       while (const CURLMsg* done = curl_multi_info_read(multi_.get(), &unused)) {
         const auto transfer = std::ranges::find_if(
-            transfers, [&](const Transfer& each) { return each.easy.get() == done->easy_handle; });
+            transfers, [&](const Transfer& each) { return each.easy() == done->easy_handle; });
         take_response(*transfer, done->data.result, secrets_);
         stops |= stops_others(transfer->exchange.failure);
-        curl_multi_remove_handle(multi_.get(), transfer->easy.get());
+        curl_multi_remove_handle(multi_.get(), transfer->easy());
         transfers.erase(transfer);
       }
       if (transfers.size() == under_way) {
@@ -378,39 +362,25 @@ class HttpDriver final : public Driver {
   }
 
   MaybeFailure begin(Transfer& transfer) {
-    CURL* easy = transfer.easy.get();
+    CURL* easy = transfer.easy();
     Exchange& exchange = transfer.exchange;
     exchange.began_ms = wall_clock_ms();
-    curl_easy_setopt(easy, CURLOPT_URL, url_of(settings_.address, exchange.key).c_str());
-    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, std::string(exchange.method()).c_str());
+    transfer.prepare(std::string(exchange.method()), url_of(settings_.address, exchange.key),
+                     settings_.ca_file);
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(easy, CURLOPT_PROXY, "");
-    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, long{settings_.timeout_ms});
-    curl_easy_setopt(easy, CURLOPT_USERAGENT, "cobnut-store");
     curl_easy_setopt(easy, CURLOPT_ACCEPT_ENCODING, "identity");  // other codings are decoded too
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, append_to_body);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, &transfer);
-    if (!settings_.ca_file.empty()) {
-      curl_easy_setopt(easy, CURLOPT_CAINFO, settings_.ca_file.c_str());
-      curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
-    } else if (const char* file = getenv("SSL_CERT_FILE"); file && access(file, R_OK) == 0) {
-      // OpenSSL reads this variable, but libcurl knows only the path of the system that built it.
-      curl_easy_setopt(easy, CURLOPT_CAINFO, file);
-    }
     if (!password_.empty() && user_.empty()) {
       transfer.add_header("Authorization: Bearer " + password_);
     } else if (!password_.empty()) {
       curl_easy_setopt(easy, CURLOPT_USERNAME, user_.c_str());
       curl_easy_setopt(easy, CURLOPT_PASSWORD, password_.c_str());
     }
-    if (exchange.method() == "PUT") {
-      const std::string& value = exchange.write->row.value;
-      curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(value.size()));
-      curl_easy_setopt(easy, CURLOPT_POSTFIELDS, value.data());
-    }
+    if (exchange.method() == "PUT") transfer.set_body(exchange.write->row.value);
     add_headers(transfer);
-    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer.headers.get());
     const CURLMcode code = curl_multi_add_handle(multi_.get(), easy);
     return code == CURLM_OK ? MaybeFailure() : unavailable(curl_multi_strerror(code));
   }

@@ -5,7 +5,6 @@
 #include <curl/curl.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <map>
 
@@ -74,12 +73,9 @@ bool fits_url(Bytes address, Bytes key) {
 }
 
 std::string url_of(std::string address, Bytes key) {
-  const Bytes plain = key == "." || key == ".." ? "" : "-._~";
-  std::string encoded;
-  for (const char c : key) {
-    const bool is_plain = isalnum(static_cast<uint8_t>(c)) || plain.find(c) != Bytes::npos;
-    encoded += is_plain ? std::string(1, c) : "%" + to_hex({&c, 1});
-  }
+  std::string encoded = percent_encoded(key);
+  if (key == ".") encoded = "%2E";
+  if (key == "..") encoded = "%2E%2E";
   for (size_t at = 0; (at = address.find(kKeyPlaceholder, at)) != Bytes::npos;
        at += encoded.size()) {
     address.replace(at, kKeyPlaceholder.size(), encoded);

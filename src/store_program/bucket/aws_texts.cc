@@ -12,7 +12,6 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "store_program/bucket/xml.h"
-#include "store_program/hex.h"
 
 namespace cobnut::store_program::bucket {
 namespace {
@@ -60,18 +59,6 @@ Bytes ini_section(Bytes line) {
 }
 
 }  // namespace
-
-std::string percent_encoded(Bytes text, Bytes kept) {
-  std::string encoded;
-  for (const char c : text) {
-    if (is_word_with({&c, 1}, "-._~") || kept.find(c) != Bytes::npos) {
-      encoded += c;
-    } else {
-      encoded.append("%").append(to_hex({&c, 1}));
-    }
-  }
-  return encoded;
-}
 
 bool is_word_with(Bytes text, Bytes others) {
   return !text.empty() && std::ranges::all_of(text, [others](char c) {

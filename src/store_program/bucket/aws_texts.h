@@ -12,8 +12,6 @@
 
 namespace cobnut::store_program::bucket {
 
-// RFC 3986 with upper-case digits, which is the canonical form of Signature Version 4.
-std::string percent_encoded(Bytes text, Bytes kept = {});
 // Whether the text is not empty, and has only letters, digits and `others`.
 bool is_word_with(Bytes text, Bytes others);
 bool fits_header(Bytes text);  // it has only printable ASCII

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "store_program/bucket/location.h"
 #include "store_program/bucket/whole_file.h"
+#include "store_program/hex.h"
 
 namespace cobnut::store_program::bucket {
 namespace {

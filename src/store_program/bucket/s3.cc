@@ -10,6 +10,7 @@
 #include "base/numbers.h"
 #include "store_program/bucket/credential_chain.h"
 #include "store_program/bucket/location.h"
+#include "store_program/hex.h"
 #include "store_protocol/bucket_protocol.h"
 
 namespace cobnut::store_program::bucket {

@@ -2,12 +2,7 @@
 
 #include "store_program/bucket/web_client.h"
 
-#include <curl/curl.h>
 #include <poll.h>
-#include <unistd.h>
-
-#include <cstdlib>
-#include <cstring>
 
 #include "base/clock.h"
 #include "base/numbers.h"
@@ -43,26 +38,15 @@ int beat_during_transfer(void* heartbeat, curl_off_t, curl_off_t, curl_off_t, cu
   return 0;
 }
 
-curl_slist* header_list_of(const WebRequest& request) {
-  WebHeaders headers = request.headers;
-  if (request.credentials != nullptr) {
-    headers = signed_headers(request.method, request.url, std::move(headers), *request.credentials,
-                             request.region, wall_clock_ms());
-  }
-  curl_slist* list = nullptr;
-  for (const auto& [name, value] : headers)
-    list = curl_slist_append(list, (name + ": ").append(value).c_str());
-  return list;
+WebHeaders headers_of(const WebRequest& request) {
+  if (request.credentials == nullptr) return request.headers;
+  return signed_headers(request.method, request.url, request.headers, *request.credentials,
+                        request.region, wall_clock_ms());
 }
 
-WebResponse response_of(CURL* easy, std::string body) {
-  const auto header = [easy](const char* name) -> std::string {
-    curl_header* found = nullptr;
-    return curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK ? found->value
-                                                                                  : "";
-  };
-  WebResponse response{.body = std::move(body)};
-  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &response.status);
+WebResponse response_of(const CurlRequest& curl, std::string body) {
+  const auto header = [&curl](const char* name) { return curl.header(name).value_or(""); };
+  WebResponse response{.status = curl.status(), .body = std::move(body)};
   response.has_etag = !header("ETag").empty();
   response.is_html = header("Content-Type").starts_with("text/html");
   response.is_framed = parse_uint(header("Content-Length")) == response.body.size() ||
@@ -115,11 +99,7 @@ struct WebClient::Attempt {
 };
 
 WebClient::WebClient(std::string ca_file, Heartbeat heartbeat)
-    : ca_file_(std::move(ca_file)),
-      heartbeat_(std::move(heartbeat)),
-      easy_(curl_easy_init(), curl_easy_cleanup) {
-  ASSERT(easy_ != nullptr);
-}
+    : ca_file_(std::move(ca_file)), heartbeat_(std::move(heartbeat)) {}
 
 Result<WebResponse> WebClient::send(const WebRequest& request) {
   if (!request.url.starts_with("https://") && !request.url.starts_with("http://"))
@@ -137,20 +117,17 @@ Result<WebResponse> WebClient::send(const WebRequest& request) {
 
 // libcurl's detailed messages are not used, since they may hold the password of a proxy.
 WebClient::Attempt WebClient::attempt(const WebRequest& request) {
-  CURL* easy = easy_.get();
+  CURL* easy = curl_.easy();
   set_options(request);
-  curl_slist* headers = header_list_of(request);
   BodySink sink{.bytes_max = request.response_bytes_max};
-  curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, append_to_sink);
   curl_easy_setopt(easy, CURLOPT_WRITEDATA, &sink);
   const CURLcode code = curl_easy_perform(easy);
-  curl_slist_free_all(headers);
   if (const char* cause = lasting_cause(code)) return {Error{cause}};
   if (code != CURLE_OK)
     return {Error{curl_easy_strerror(code)}, true, code == CURLE_OPERATION_TIMEDOUT};
 
-  WebResponse response = response_of(easy, std::move(sink.body));
+  WebResponse response = response_of(curl_, std::move(sink.body));
   if (response.is_success() && request.check) {
     if (const Status checked = request.check(response); !checked)
       return {Error{checked.error()}, true};
@@ -160,13 +137,9 @@ WebClient::Attempt WebClient::attempt(const WebRequest& request) {
 }
 
 void WebClient::set_options(const WebRequest& request) {
-  CURL* easy = easy_.get();
-  curl_easy_reset(easy);  // keeps the connections
-  curl_easy_setopt(easy, CURLOPT_URL, request.url.c_str());
-  curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request.method);
+  CURL* easy = curl_.easy();
+  curl_.prepare(request.method, request.url, ca_file_);
   curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
-  curl_easy_setopt(easy, CURLOPT_USERAGENT, "cobnut-store");
-  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, kConnectSecondsMax);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, kStallSeconds);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
@@ -176,17 +149,9 @@ void WebClient::set_options(const WebRequest& request) {
   curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, beat_during_transfer);
   curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &heartbeat_);
   if (request.is_local) curl_easy_setopt(easy, CURLOPT_PROXY, "");
-  if (!ca_file_.empty()) {
-    curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file_.c_str());
-    curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
-  } else if (const char* file = getenv("SSL_CERT_FILE"); file && access(file, R_OK) == 0) {
-    curl_easy_setopt(easy, CURLOPT_CAINFO, file);
-  }
-  if (request.body) {
-    curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                     static_cast<curl_off_t>(request.body->size()));
-    curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request.body->empty() ? "" : request.body->data());
-  }
+  for (const auto& [name, value] : headers_of(request))
+    curl_.add_header((name + ": ").append(value));
+  if (request.body) curl_.set_body(*request.body);
 }
 
 }  // namespace cobnut::store_program::bucket

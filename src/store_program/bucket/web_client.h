@@ -4,12 +4,12 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "store_program/bucket/backend.h"
 #include "store_program/bucket/signature.h"
+#include "store_program/curl_request.h"
 
 namespace cobnut::store_program::bucket {
 
@@ -53,7 +53,7 @@ class WebClient {
 
   const std::string ca_file_;
   Heartbeat heartbeat_;
-  const std::unique_ptr<void, void (*)(void*)> easy_;
+  CurlRequest curl_;
 };
 
 }  // namespace cobnut::store_program::bucket

@@ -8,6 +8,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 namespace cobnut::json {
 namespace {
@@ -32,13 +33,6 @@ std::optional<uint32_t> take_code_unit(Bytes& rest) {
   if (std::from_chars(rest.data(), end, unit, 16).ptr != end) return std::nullopt;
   rest.remove_prefix(kDigits);
   return unit;
-}
-
-void append_utf8(std::string& to, uint32_t code) {
-  constexpr uint32_t kLeads[] = {0, 0xc0, 0xe0, 0xf0};
-  int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-  to += static_cast<char>(kLeads[more] | code >> 6 * more);
-  while (more-- > 0) to += static_cast<char>(0x80 | (code >> 6 * more & 63));
 }
 
 // Each function returns the mistake at which it has stopped, or nothing. The words are Redis's.
@@ -162,7 +156,8 @@ bool take_escape(Bytes& rest, char quote, std::string& to) {
     if (low - kLow >= kSurrogates) return false;
     code = 0x10000 + (code - kHigh) * kSurrogates + (low - kLow);
   }
-  append_utf8(to, code);
+  char encoded[4];
+  to.append(encoded, put_utf8(encoded, code));
   return true;
 }
 
