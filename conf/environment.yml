@@ -29,6 +29,7 @@ dependencies:
   - xxhash
   - zstd
   # The drivers of stores
+  - expat
   - libcurl >=7.84
   - libpq >=14
   - libsqlite

@@ -1,6 +1,7 @@
 // The drivers whose library this build lacks. Each fails as a store with wrong settings does. So
 // clients, the log and --check all learn the cause, and the server keeps its unsaved writes.
 #include "store_program/bucket/backend.h"
+#include "store_program/bucket/xml.h"
 #include "store_program/check/findings.h"
 #include "store_program/driver.h"
 #include "store_program/follow/streams.h"
@@ -75,9 +76,14 @@ std::unique_ptr<Driver> make_mysql_driver(const Settings& settings) {
 std::unique_ptr<Driver> make_http_driver(const Settings& settings) {
   return make_missing_driver(settings);
 }
+#endif
+
+#ifndef COBNUT_HAS_S3
 Result<std::unique_ptr<bucket::Backend>> bucket::open_s3(const BucketSettings&, const Heartbeat&) {
-  return Error{"cobnut-store was built without libcurl, so archive-url must be a directory"};
+  return Error{
+      "cobnut-store was built without libcurl or expat, so archive-url must be a directory"};
 }
+Status bucket::read_xml(Bytes, const XmlVisit&) { return Error{"this build reads no XML"}; }
 #endif
 
 }  // namespace cobnut::store_program

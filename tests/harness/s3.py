@@ -36,7 +36,7 @@ def forget_own_account() -> None:
 
 def installed(package: str, name: str, *probe: str) -> str:
     """A program on PATH counts if it accepts the arguments `probe`."""
-    library("http").require()
+    library("s3").require()
     found = shutil.which(name)
     if found and subprocess.run([found, *probe], capture_output=True, check=False).returncode == 0:
         return found

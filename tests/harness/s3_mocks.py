@@ -84,7 +84,7 @@ class Service(socketserver.ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
 
     def __init__(self, fixture: Fixture, identity: Identity | None = None) -> None:
-        library("http").require()
+        library("s3").require()
         self.port = fixture.free_port()
         super().__init__((HOST, self.port), Handler)
         self.url = f"{'https' if identity else 'http'}://{HOST}:{self.port}"

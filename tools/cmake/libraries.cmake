@@ -130,7 +130,12 @@ cobnut_optional(mysql store_libraries "No map can have a store in MySQL or Maria
 cobnut_find_module(sqlite3)
 cobnut_optional(sqlite store_libraries "No map can have a store in SQLite.")
 cobnut_find_module(libcurl 7.84)
-cobnut_optional(http store_libraries "No map can have an HTTP service as its store. The archive cannot use S3.")
+cobnut_optional(http store_libraries "No map can have an HTTP service as its store.")
+cobnut_find_module(expat)
+if(http IN_LIST missing_optional)
+  list(APPEND problems libcurl)
+endif()
+cobnut_optional(s3 store_libraries "The archive cannot use S3.")
 
 list(TRANSFORM missing_optional APPEND "\n" OUTPUT_VARIABLE lines)
 file(WRITE ${CMAKE_BINARY_DIR}/missing-libraries "" ${lines})

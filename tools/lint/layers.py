@@ -53,6 +53,7 @@ LIBRARIES = [
     (r"lua\.hpp", r"src/script/lua\.h", "only src/script knows Lua, by its lua.h"),
     (r"(libpq-fe|mysql\w*|errmsg|sqlite3)\.h|curl/.*", r"src/store_program/.*",
      "the server links no driver of a store"),
+    (r"expat\.h", r"src/store_program/bucket/xml\.cc", "only store_program/bucket/xml.cc knows expat"),
     (r"store_program/.*", r"src/store_program/.*", "cobnut-store is a program of its own"),
     (r"store/.*", r"(?!src/archive/).*", "the archive needs nothing of the stores"),
     (r"doctest/.*|doctest\.h", TESTS, "doctest is for tests only"),

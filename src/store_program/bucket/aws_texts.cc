@@ -80,7 +80,7 @@ Result<ListingPage> parse_listing(Bytes xml) {
   std::string key, truncated;
   std::optional<uint64_t> bytes;
   bool is_sound = true;
-  const bool is_whole = read_xml(xml, [&](Bytes path, Bytes text) {
+  const Status parsed = read_xml(xml, [&](Bytes path, Bytes text) {
     is_sound = is_sound && text.size() <= kListedTextBytesMax;
     if (!is_sound) return;
     if (path == "/ListBucketResult/IsTruncated") truncated = without_space_around(text);
@@ -92,7 +92,8 @@ Result<ListingPage> parse_listing(Bytes xml) {
     if (is_sound) page.objects.push_back({std::exchange(key, {}), *bytes});
     bytes.reset();
   });
-  if (!is_whole || !is_sound || (truncated != "true" && truncated != "false"))
+  if (!parsed) return Error{"the reply is not a complete listing: " + parsed.error()};
+  if (!is_sound || (truncated != "true" && truncated != "false"))
     return Error{"the reply is not a complete listing"};
   if (truncated == "true" && page.next_token.empty())
     return Error{"the listing has no continuation token; the service must support ListObjectsV2"};
@@ -102,12 +103,12 @@ Result<ListingPage> parse_listing(Bytes xml) {
 
 ServiceError parse_service_error(Bytes xml) {
   ServiceError error;
-  const bool is_whole = read_xml(xml, [&](Bytes path, Bytes text) {
+  const Status parsed = read_xml(xml, [&](Bytes path, Bytes text) {
     if (text.size() > kErrorWordBytesMax || !is_word_with(text, ".-_")) return;
     if (path.ends_with("/Error/Code") || path == "/errorResponse/Code") error.code = text;
     if (path == "/Error/Region") error.region = text;
   });
-  return is_whole ? error : ServiceError{};
+  return parsed ? error : ServiceError{};
 }
 
 Result<Credentials> checked_credentials(Credentials credentials) {
@@ -145,12 +146,12 @@ Result<Credentials> parse_credentials_file(Bytes text, Bytes profile) {
 
 Result<Credentials> parse_credentials_xml(Bytes xml) {
   Credentials credentials;
-  const bool is_whole = read_xml(xml, [&](Bytes path, Bytes text) {
+  const Status parsed = read_xml(xml, [&](Bytes path, Bytes text) {
     const size_t slash = path.rfind('/');
     if (path.substr(0, slash).ends_with("/Credentials"))
       set_credential(credentials, path.substr(slash + 1), text);
   });
-  if (!is_whole) return Error{"the reply is not complete XML"};
+  if (!parsed) return Error{"the reply is not complete XML: " + parsed.error()};
   return checked_credentials(std::move(credentials));
 }
 

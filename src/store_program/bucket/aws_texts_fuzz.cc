@@ -11,6 +11,12 @@ using namespace cobnut::store_program::bucket;
 
 namespace {
 
+#ifdef COBNUT_HAS_S3
+constexpr bool kReadsXml = true;
+#else
+constexpr bool kReadsXml = false;
+#endif
+
 constexpr Bytes kListing =
     "<?xml version='1.0'?><ListBucketResult xmlns='a/b'><Prefix/><!-- c --><Contents>"
     "<Key>a&amp;&#xe9;<![CDATA[<]]></Key><Size>12</Size></Contents><IsTruncated>true</IsTruncated>"
@@ -25,11 +31,12 @@ constexpr Bytes kIniFile =
     "[profile default]\r\naws_access_key_id = 'a'\naws_secret_access_key=b ; c\n[other]\n";
 
 void check_samples() {
+  ASSERT(parse_credentials_json(kJsonReply)->expires_ms.value_or(0) == 1000);
+  ASSERT(parse_credentials_file(kIniFile, "default")->secret == "b");
+  if (!kReadsXml) return;
   ASSERT(parse_listing(kListing)->objects.at(0).key == "a&\xc3\xa9<");
   ASSERT(parse_service_error(kRefusal).region == "eu-west-1");
   ASSERT(parse_credentials_xml(kStsReply)->expires_ms.value_or(0) == 1000);
-  ASSERT(parse_credentials_json(kJsonReply)->expires_ms.value_or(0) == 1000);
-  ASSERT(parse_credentials_file(kIniFile, "default")->secret == "b");
 }
 
 void check_credentials(Result<Credentials> parsed) {
@@ -48,7 +55,7 @@ void check_any(Bytes text) {
 }
 
 void check_key(Bytes key, size_t cut) {
-  if (key.empty()) return;
+  if (key.empty() || !kReadsXml) return;
   std::string xml = "<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>";
   for (Bytes rest = key; !rest.empty(); rest.remove_prefix(utf8_character(rest).size))
     xml.append("&#").append(std::to_string(utf8_character(rest).code)).append(";");

@@ -1,4 +1,4 @@
-#ifdef COBNUT_HAS_HTTP
+#ifdef COBNUT_HAS_S3
 
 #include "store_program/bucket/credential_chain.h"
 
@@ -138,4 +138,4 @@ Result<Credentials> CredentialChain::fetch_temporary() {
 
 }  // namespace cobnut::store_program::bucket
 
-#endif  // COBNUT_HAS_HTTP
+#endif  // COBNUT_HAS_S3

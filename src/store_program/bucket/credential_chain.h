@@ -1,5 +1,5 @@
 // Finds the credentials for S3, and renews temporary ones. The first source that is configured
-// counts, even if it fails. Only a build with libcurl has it. One thread.
+// counts, even if it fails. Only a build with S3 has it. One thread.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // A bucket behind S3's interface. Each URL here is canonical, as the signature requires.
-#ifdef COBNUT_HAS_HTTP
+#ifdef COBNUT_HAS_S3
 
 #include <md5.h>
 
@@ -195,4 +195,4 @@ Result<std::unique_ptr<Backend>> open_s3(const BucketSettings& settings,
 
 }  // namespace cobnut::store_program::bucket
 
-#endif  // COBNUT_HAS_HTTP
+#endif  // COBNUT_HAS_S3

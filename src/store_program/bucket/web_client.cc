@@ -1,4 +1,4 @@
-#ifdef COBNUT_HAS_HTTP
+#ifdef COBNUT_HAS_S3
 
 #include "store_program/bucket/web_client.h"
 
@@ -156,4 +156,4 @@ void WebClient::set_options(const WebRequest& request) {
 
 }  // namespace cobnut::store_program::bucket
 
-#endif  // COBNUT_HAS_HTTP
+#endif  // COBNUT_HAS_S3

@@ -1,5 +1,5 @@
 // HTTP requests with timeouts and retries, over connections that stay open. It follows no redirect.
-// Only a build with libcurl has it. One thread.
+// Only a build with S3 has it. One thread.
 #pragma once
 
 #include <cstdint>

@@ -1,17 +1,19 @@
-// Reads the part of XML that S3 and STS send. There is no DTD, so nothing expands. Attributes are
-// skipped. Pure, any thread.
+// Reads the XML of S3 and STS with expat. Attributes are skipped. Only a build with S3 has it.
+// Pure, any thread.
 #pragma once
 
 #include <functional>
 
 #include "base/bytes.h"
+#include "base/result.h"
 
 namespace cobnut::store_program::bucket {
 
 // `path` is like "/Error/Code". `text` follows the element's last child, if it has any.
 using XmlVisit = std::function<void(Bytes path, Bytes text)>;
 
-// Calls `visit` at the end of each element. False: the document is malformed or incomplete.
-[[nodiscard]] bool read_xml(Bytes document, const XmlVisit& visit);
+// Calls `visit` at the end of each element. It refuses a malformed document, more than 32 levels of
+// elements, and a DOCTYPE, so no entity can be declared. No error repeats the document.
+Status read_xml(Bytes document, const XmlVisit& visit);
 
 }  // namespace cobnut::store_program::bucket

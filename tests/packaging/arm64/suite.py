@@ -168,7 +168,8 @@ def package(pair: Pair) -> None:
                     f"PACKAGE_DIR={pair.folder}"], stdout=subprocess.DEVNULL, check=True)
     [file] = pathlib.Path(pair.folder).glob("cobnut_*_arm64.deb")
     depends = subprocess.check_output(["dpkg-deb", "-f", file, "Depends"], text=True)
-    for library in ("libc6", "libjemalloc2", "libuv1", "libpq5", "libmariadb3", "libsqlite3-0", "libsimdjson"):
+    for library in ("libc6", "libjemalloc2", "libuv1", "libpq5", "libmariadb3", "libsqlite3-0", "libsimdjson",
+                    "libexpat1"):
         assert library in depends, depends
     subprocess.run(["dpkg-deb", "-x", file, f"{pair.folder}/root"], check=True)
     qemu = ["qemu-aarch64", "-L", f"{pair.build}/sysroot"]

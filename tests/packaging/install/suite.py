@@ -133,7 +133,7 @@ class InstallTest(Fixture, unittest.TestCase):
         self.assertEqual(output(self.binary, "--version").split()[1], version.split("+")[0],
                          "conf/debian/changelog begins with another version than src/base/version.h has")
         for dependency in ("libuv1", "libpq5", "libmariadb3", "libsqlite3-0", "libcurl", "libsimdjson", "libre2",
-                           "libstemmer", "libutf8proc"):
+                           "libstemmer", "libutf8proc", "libexpat1"):
             self.assertIn(dependency, output("dpkg-deb", "-f", package, "Depends"))
         self.assertEqual(output("dpkg-deb", "-I", package, "conffiles"), "/etc/cobnut/cobnut.toml\n")
         [service] = pathlib.Path(self.path("root")).rglob("cobnut.service")  # in /lib, or in /usr/lib
@@ -224,7 +224,7 @@ class InstallTest(Fixture, unittest.TestCase):
         self.assertEqual(functions & calls_of("@known") - allowed, set())
 
     def test_server_links_no_driver(self) -> None:
-        self.assertNotRegex(output("ldd", self.binary), r"lib(pq|sqlite|curl)")
+        self.assertNotRegex(output("ldd", self.binary), r"lib(pq|sqlite|curl|expat)")
 
     def test_service_of_the_system(self) -> None:
         self.make("install-files", PREFIX=self.path("local"))

@@ -1,6 +1,7 @@
 """How CMake finds libraries. A small project includes only libraries.cmake, and finds only empty stand-ins."""
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -88,7 +89,7 @@ def test_optional_libraries(fixture: Fixture) -> None:
     project.install_module("libcurl", requires="zlib")
     told = project.configure()
     assert all(text in told for text in ("13.7", "zlib", "VERBATIM")) and "libmariadb" not in told, told
-    assert project.missing() == {"stemmer", "static-lua", "postgres", "sqlite", "http"}
+    assert project.missing() == {"stemmer", "static-lua", "postgres", "sqlite", "http", "s3"}
     commands = project.compile_commands()
     assert "COBNUT_HAS_MYSQL" in commands and "COBNUT_HAS_HTTP" not in commands and "include/lua-5.1" in commands
 
@@ -100,10 +101,24 @@ def test_optional_libraries(fixture: Fixture) -> None:
     project.cmake("--build", "build")
     for name in ("include/libstemmer.h", "lib/libstemmer.so", "lib/liblua-5.1.a"):
         project.install(name)
-    for name in ("libpq", "zlib"):
+    for name in ("libpq", "zlib", "expat"):
         project.install_module(name)
     project.cmake("--build", "build")
     assert project.missing() == {"sqlite"} and "COBNUT_HAS_STATIC_LUA" in project.compile_commands()
+
+
+def test_s3_needs_two_libraries(fixture: Fixture) -> None:
+    """without expat or without libcurl the build lacks S3, and says so"""
+    project = Project(fixture)
+    project.install_required()
+    project.install_module("libcurl")
+    assert re.search(r"Not found: expat .*\n  The archive cannot use S3", project.configure())
+    assert project.missing() & {"http", "s3"} == {"s3"}
+
+    (project.folder / "prefix/lib/pkgconfig/libcurl.pc").unlink()
+    project.install_module("expat")
+    assert "Not found: libcurl.\n  The archive cannot use S3" in project.configure()
+    assert project.missing() >= {"http", "s3"} and "COBNUT_HAS_S3" not in project.compile_commands()
 
 
 def test_sources_compile_without_them(_: Fixture) -> None:

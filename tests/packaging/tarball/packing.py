@@ -48,7 +48,8 @@ def test_contents(chroot: Chroot) -> None:
         assert tarball[name] == image[name] == program, name
     assert {name for name in tarball if tarball[name] != image.get(name)} == {
         "cobnut-loader", "cobnut-preload.so", "launcher.c", "PACKAGES"}
-    assert {"libgcc_s.so.1", "LGPL-2.1", "cobnut.copyright", "libc6.copyright", "libpq5.copyright"} <= set(tarball)
+    assert {"libgcc_s.so.1", "LGPL-2.1", "cobnut.copyright", "libc6.copyright", "libpq5.copyright",
+            "libexpat.so.1", "libexpat1.copyright"} <= set(tarball)
     assert b"libc6 glibc=" in tarball["PACKAGES"] and "redis-tools.copyright" in image
 
 

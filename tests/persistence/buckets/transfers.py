@@ -1,4 +1,5 @@
 """Single requests: what they do, and how they fail."""
+import codecs
 import email.utils
 import os
 import pathlib
@@ -16,6 +17,13 @@ from .child import GET, LIST, PUT, REMOVE, Child, failing
 
 ODD_URL = f"s3://{BUCKET}/a b+c=d&e/é%41~(x)?#'"
 OBJECT_BYTES_MAX = 16 << 20
+XML_DEPTH_MAX = 32
+
+
+def nested_listing(depth: int) -> Reply:
+    """An empty listing whose elements have so many levels."""
+    nest = b"<a>" * (depth - 1) + b"</a>" * (depth - 1)
+    return Reply(body=listing({}).body.replace(b"<IsTruncated>", nest + b"<IsTruncated>"))
 
 
 def check_contract(child: Child, count: int, largest: int = OBJECT_BYTES_MAX) -> None:
@@ -116,8 +124,15 @@ def test_wrong_replies(fixture: Fixture) -> None:
     html = Reply(body=b"<html>Log in</html>", headers={"Content-Type": "text/html", "ETag": "1"})
     yesterday = email.utils.formatdate(time.time() - 86400, usegmt=True)
     elsewhere = MockS3(fixture)
+    empty = listing({}).body
     rows = [*((kind, "not from S3", [reply]) for kind in (PUT, GET, REMOVE) for reply in (html, Reply(404))),
             (LIST, "not a complete listing", [html, Reply(), Reply(body=listing({}).body[:-1])]),
+            (LIST, "listing: the XML is malformed", [Reply(body=empty.replace(b"</Is", b"</Was"))]),
+            (LIST, "listing: the XML is malformed", [Reply(body=b'<!ENTITY a "hush">' + empty)]),
+            (LIST, "listing: the XML has a DOCTYPE", [Reply(body=b"<!DOCTYPE ListBucketResult>" + empty)]),
+            (LIST, "listing: the XML has a DOCTYPE", [Reply(body=b'<!DOCTYPE a [<!ENTITY a "hush">]>' + empty)]),
+            (LIST, "listing: the XML has more than 32 levels", [nested_listing(XML_DEPTH_MAX + 1)]),
+            (GET, "HTTP 404: ", [Reply(404, b"<!DOCTYPE Error>" + error(404, "NoSuchKey").body)]),
             (LIST, "no continuation token", [Reply(body=listing({}).body.replace(b"false", b"true"))]),
             (LIST, "repeats a continuation token", [listing({}, token) for token in "abc"]),
             (LIST, "outside of the prefix", [listing({"b": 1})]),
@@ -141,6 +156,25 @@ def test_wrong_replies(fixture: Fixture) -> None:
         for each in checks:
             each.result()
     assert not elsewhere.requests
+
+
+def test_xml_of_real_servers(fixture: Fixture) -> None:
+    """entities, characters that XML forbids, namespaces, a declaration, a byte order mark and leading blanks"""
+    s3 = MockS3(fixture)
+    child = Child(fixture, s3.url)
+    declaration = b'<?xml version="1.0" encoding="UTF-8"?>\n'
+    first = listing({"a/KEY": 1, "a/FOREIGN": 2}, "TOKEN").body
+    first = first.replace(b"Result>", b'Result xmlns="http://s3.amazonaws.com/doc/2006-03-01/">', 1)
+    first = first.replace(b"KEY", b"&#98;&#x63;<![CDATA[d]]>").replace(b"FOREIGN", b"&#x1;\x02&#xffff;")
+    first = first.replace(b"TOKEN", b"&amp;&lt;&gt;&quot;&apos;&#xe9;&#x1;&#13;")
+    for start in (b"", declaration, codecs.BOM_UTF8 + declaration, b" \r\n" + declaration):
+        s3.script = [Reply(body=start + first), listing({})]
+        assert child.sizes("a/") == [("a/bcd", 1)]
+        assert "continuation-token=%26%3C%3E%22%27%C3%A9%01%0D&" in s3.requests[-1].target
+        s3.script = [Reply(404, start + error(404, "NoSuchKey").body)]
+        assert child.get("a") is None
+    s3.script = [nested_listing(XML_DEPTH_MAX)]
+    assert child.sizes("a/") == []
 
 
 def test_hangup(fixture: Fixture) -> None:
