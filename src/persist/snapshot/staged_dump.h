@@ -25,7 +25,7 @@ class StagedDump {
  private:
   explicit StagedDump(const Options& options);
 
-  const std::string directory_, path_, temporary_;
+  const std::string path_, temporary_;
 };
 
 }  // namespace cobnut
