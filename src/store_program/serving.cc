@@ -14,6 +14,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "base/numbers.h"
 #include "base/shared_by_key.h"
 #include "base/thread.h"
@@ -169,12 +170,9 @@ void accept_clients(int listener, bool ends_with_stdin, int clients_max,
 bool is_abandoned(const sockaddr_un& address) {
   struct stat status {};
   if (lstat(address.sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) return false;
-  const int probe = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
-  const bool is_refused =
-      connect(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 &&
-      errno == ECONNREFUSED;
-  close(probe);
-  return is_refused;
+  const Descriptor probe(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0));
+  return connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 &&
+         errno == ECONNREFUSED;
 }
 
 }  // namespace

@@ -9,16 +9,12 @@
 
 namespace cobnut {
 
-SyncSnapshot::~SyncSnapshot() {
-  if (file_ >= 0) close(file_);
-}
-
 Result<size_t> SyncSnapshot::read(uint64_t at, char* to, size_t size) const {
   ASSERT_OP(at, <, bytes());
   size = std::min<uint64_t>(size, bytes() - at);
   ssize_t got;
   do {
-    got = pread(file_, to, size, static_cast<off_t>(at));
+    got = pread(file_.get(), to, size, static_cast<off_t>(at));
   } while (got < 0 && errno == EINTR);
   if (got > 0) return static_cast<size_t>(got);
   return Error{std::string("cannot read the file for replicas: ") +
@@ -27,8 +23,8 @@ Result<size_t> SyncSnapshot::read(uint64_t at, char* to, size_t size) const {
 
 Status SyncSnapshot::grow(int file, uint64_t bytes) {
   if (bytes == bytes_.load()) return Ok{};
-  if (file_ < 0) file_ = fcntl(file, F_DUPFD_CLOEXEC, 0);
-  if (file_ < 0) return Error{std::string("cannot read its own file: ") + strerror(errno)};
+  if (!file_.is_open()) file_.reset(fcntl(file, F_DUPFD_CLOEXEC, 0));
+  if (!file_.is_open()) return Error{std::string("cannot read its own file: ") + strerror(errno)};
   bytes_.store(bytes);
   if (on_change_) on_change_();
   return Ok{};

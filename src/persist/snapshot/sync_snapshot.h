@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/descriptor.h"
 #include "base/result.h"
 #include "rdb/key_records.h"
 
@@ -33,9 +34,6 @@ class SyncSnapshot {
   enum class State : uint8_t { kGrows, kWhole, kFailed };
 
   explicit SyncSnapshot(std::function<void()> on_change) : on_change_(std::move(on_change)) {}
-  ~SyncSnapshot();
-  SyncSnapshot(const SyncSnapshot&) = delete;
-  SyncSnapshot& operator=(const SyncSnapshot&) = delete;
 
   // -- any thread
   State state() const { return state_.load(); }
@@ -52,7 +50,7 @@ class SyncSnapshot {
 
  private:
   const std::function<void()> on_change_;
-  int file_ = -1;  // is set before bytes_ grows, as problem_ before state_ changes
+  Descriptor file_;  // is set before bytes_ grows, as problem_ before state_ changes
   std::string problem_;
   std::atomic<bool> has_ended_{false};
   std::atomic<uint64_t> bytes_{0};

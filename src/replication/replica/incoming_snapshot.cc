@@ -22,10 +22,6 @@ constexpr Bytes kMarkPrefix = "$EOF:";
 
 }  // namespace
 
-IncomingSnapshot::~IncomingSnapshot() {
-  if (file_ >= 0) close(file_);
-}
-
 Status IncomingSnapshot::begin(Bytes line, const std::string& directory, uint64_t memory_max) {
   if (line.starts_with(kMarkPrefix)) {
     mark_ = line.substr(kMarkPrefix.size());
@@ -37,15 +33,15 @@ Status IncomingSnapshot::begin(Bytes line, const std::string& directory, uint64_
     size_ = *size;
     whole_ = size_ == 0;
   }
-  file_ = open_unnamed_file(directory);
-  if (file_ >= 0) return Ok{};
+  file_.reset(open_unnamed_file(directory));
+  if (file_.is_open()) return Ok{};
   log::warning("replication",
                "cannot create a file in %s: %s; the master's snapshot is kept in memory",
                directory.c_str(), strerror(errno));
-  file_ = memfd_create("snapshot", MFD_CLOEXEC);
+  file_.reset(memfd_create("snapshot", MFD_CLOEXEC));
   bytes_max_ = memory_max;
   reserve_ = {};
-  if (file_ < 0)
+  if (!file_.is_open())
     return Error{std::string("cannot create a file for its snapshot: ") + strerror(errno)};
   return Ok{};
 }
@@ -67,7 +63,7 @@ Result<size_t> IncomingSnapshot::add(Bytes bytes) {
   if (end_ != mark_) return bytes.size();
   whole_ = true;
   received_ -= kMarkBytes;
-  if (ftruncate(file_, received_) != 0)
+  if (ftruncate(file_.get(), received_) != 0)
     return Error{std::string("cannot truncate its snapshot file: ") + strerror(errno)};
   return bytes.size();
 }
@@ -76,23 +72,21 @@ Status IncomingSnapshot::write(Bytes bytes) {
   const auto size = static_cast<uint64_t>(received_);
   const bool fits_memory = size + bytes.size() <= moved_bytes_max_;
   if (has_moved_ && !fits_memory) return Error{"its snapshot is too large for the disk"};
-  const Status room = reserve_.admit(file_, size, bytes.size());
-  if (room.ok() && write_all(file_, bytes)) return Ok{};
+  const Status room = reserve_.admit(file_.get(), size, bytes.size());
+  if (room.ok() && write_all(file_.get(), bytes)) return Ok{};
   const std::string why = room.ok() ? strerror(errno) : room.error();
-  if (fits_memory && !has_moved_ && move_to_memory() && write_all(file_, bytes)) return Ok{};
+  if (fits_memory && !has_moved_ && move_to_memory() && write_all(file_.get(), bytes)) return Ok{};
   return Error{"cannot write its snapshot to a file: " + why};
 }
 
 bool IncomingSnapshot::move_to_memory() {
-  const int memory = memfd_create("snapshot", MFD_CLOEXEC);
-  if (memory < 0) return false;
+  Descriptor memory(memfd_create("snapshot", MFD_CLOEXEC));
+  if (!memory.is_open()) return false;
   for (off_t copied = 0; copied < received_;) {
-    if (sendfile(memory, file_, &copied, static_cast<size_t>(received_ - copied)) <= 0) {
-      close(memory);
-      return false;
-    }
+    const auto left = static_cast<size_t>(received_ - copied);
+    if (sendfile(memory.get(), file_.get(), &copied, left) <= 0) return false;
   }
-  close(std::exchange(file_, memory));
+  file_ = std::move(memory);
   reserve_ = {};
   has_moved_ = true;
   log::info("replication",
@@ -102,7 +96,7 @@ bool IncomingSnapshot::move_to_memory() {
 
 int IncomingSnapshot::release_file() {
   ASSERT(is_whole());
-  return std::exchange(file_, -1);
+  return file_.release();
 }
 
 }  // namespace cobnut::replication

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/descriptor.h"
 #include "base/disk_reserve.h"
 #include "base/result.h"
 
@@ -20,9 +21,6 @@ namespace cobnut::replication {
 class IncomingSnapshot {
  public:
   explicit IncomingSnapshot(DiskReserve reserve = {}) : reserve_(reserve) {}
-  ~IncomingSnapshot();
-  IncomingSnapshot(const IncomingSnapshot&) = delete;
-  IncomingSnapshot& operator=(const IncomingSnapshot&) = delete;
 
   // Parses the snapshot's first `line`, given without CRLF, and creates the file in `directory`. If
   // that directory is not writable, up to `memory_max` bytes are kept in memory instead.
@@ -47,7 +45,7 @@ class IncomingSnapshot {
   bool move_to_memory();
 
   DiskReserve reserve_;
-  int file_ = -1;
+  Descriptor file_;
   bool whole_ = false;
   int64_t size_ = 0;
   int64_t received_ = 0;

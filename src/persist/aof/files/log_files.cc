@@ -164,11 +164,10 @@ int StreamFile::create_provisional(int directory, const FileHeader& header,
   return error;
 }
 
-StreamFile::~StreamFile() { close(file_); }
-
 int StreamFile::write(Bytes bytes) {
   while (!bytes.empty()) {
-    const ssize_t written = pwrite(file_, bytes.data(), bytes.size(), static_cast<off_t>(size_));
+    const ssize_t written =
+        pwrite(file_.get(), bytes.data(), bytes.size(), static_cast<off_t>(size_));
     if (written < 0 && errno == EINTR) continue;
     if (written <= 0) return written == 0 ? ENOSPC : errno;
     size_ += static_cast<uint64_t>(written);
@@ -198,9 +197,9 @@ int StreamFile::sync() {
   return error;
 }
 
-void StreamFile::prepare_sync(uint64_t size) const { start_writeback(file_, synced_, size); }
+void StreamFile::prepare_sync(uint64_t size) const { start_writeback(file_.get(), synced_, size); }
 
-int StreamFile::sync_beside_writes() const { return fdatasync(file_) == 0 ? 0 : errno; }
+int StreamFile::sync_beside_writes() const { return fdatasync(file_.get()) == 0 ? 0 : errno; }
 
 // Like create(), it replaces no file that somebody else has put there.
 int StreamFile::take_final_name(int directory) {
@@ -216,7 +215,7 @@ int StreamFile::take_final_name(int directory) {
 
 int StreamFile::replace_header(const FileHeader& header) {
   const std::string bytes = encode(header);
-  const ssize_t written = pwrite(file_, bytes.data(), bytes.size(), 0);
+  const ssize_t written = pwrite(file_.get(), bytes.data(), bytes.size(), 0);
   if (written < static_cast<ssize_t>(bytes.size())) return written < 0 ? errno : ENOSPC;
   header_ = header;
   return sync_beside_writes();
@@ -228,7 +227,7 @@ void StreamFile::remove(int directory) const {
 }
 
 int StreamFile::cut(uint64_t size) {
-  if (ftruncate(file_, static_cast<off_t>(size)) != 0) return errno;
+  if (ftruncate(file_.get(), static_cast<off_t>(size)) != 0) return errno;
   size_ = size;
   synced_ = std::min(synced_, size);
   return 0;

@@ -83,9 +83,6 @@ class StreamFile {
   // The same under its provisional name, and without any sync.
   static int create_provisional(int directory, const FileHeader& header,
                                 std::unique_ptr<StreamFile>* file);
-  ~StreamFile();
-  StreamFile(const StreamFile&) = delete;
-  StreamFile& operator=(const StreamFile&) = delete;
 
   // Appends. What was written before an error stays: the caller goes on at size().
   int write(Bytes bytes);
@@ -112,7 +109,7 @@ class StreamFile {
  private:
   StreamFile(int file, const FileHeader& header) : file_(file), header_(header) {}
 
-  const int file_;
+  const Descriptor file_;
   FileHeader header_;
   bool is_named_ = true;
   uint64_t size_ = 0;

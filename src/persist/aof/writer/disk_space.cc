@@ -45,10 +45,6 @@ uint64_t DiskReading::spare(uint64_t freed) const {
   return beyond(free + held + freed, ballast + std::max(ballast, min_free));
 }
 
-DiskSpace::~DiskSpace() {
-  if (file_ >= 0) ::close(file_);
-}
-
 // This descriptor does not share the directory's lock.
 void DiskSpace::open(int directory) {
   const int file = openat(directory, kLockName, O_RDWR | O_CLOEXEC);
@@ -57,13 +53,12 @@ void DiskSpace::open(int directory) {
   struct statvfs disk {};
   const bool is_known = fstat(file, &now) == 0 && fstatvfs(file, &disk) == 0;
   const MutexLock lock(file_mutex_);
-  if (file_ >= 0) {
-    const bool is_same =
-        fstat(file_, &before) == 0 && before.st_dev == now.st_dev && before.st_ino == now.st_ino;
+  if (file_.is_open()) {
+    const bool is_same = fstat(file_.get(), &before) == 0 && before.st_dev == now.st_dev &&
+                         before.st_ino == now.st_ino;
     if (!is_same) release();
-    ::close(file_);
   }
-  file_ = file;
+  file_.reset(file);
   const uint64_t disk_bytes = is_known ? uint64_t{disk.f_blocks} * disk.f_frsize : 0;
   ballast_ = std::min(kBallastBytesMax, disk_bytes / kBallastPartOfDisk);
   is_held_ = ballast_ != 0 && static_cast<uint64_t>(now.st_blocks) * kStatBlockBytes >= ballast_;
@@ -72,9 +67,9 @@ void DiskSpace::open(int directory) {
 
 void DiskSpace::close() {
   const MutexLock lock(file_mutex_);
-  if (file_ < 0) return;
+  if (!file_.is_open()) return;
   release();
-  ::close(std::exchange(file_, -1));
+  file_.reset();
 }
 
 DiskReading DiskSpace::read(uint64_t log_bytes) {
@@ -89,9 +84,9 @@ DiskReading DiskSpace::adjust(uint64_t log_bytes) {
   const uint64_t needed = ballast_ + std::max(ballast_, before.min_free);
   if (is_held_ && before.free < ballast_) {
     release();
-  } else if (!is_held_ && can_allocate_ && file_ >= 0 && before.free >= needed) {
+  } else if (!is_held_ && can_allocate_ && file_.is_open() && before.free >= needed) {
     is_held_ = true;
-    if (fallocate(file_, FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(ballast_)) != 0) {
+    if (fallocate(file_.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(ballast_)) != 0) {
       can_allocate_ = is_full(errno) || errno == EINTR;
       release();  // the part that it has got
     }
@@ -106,10 +101,12 @@ bool DiskSpace::release_ballast() {
   return release();
 }
 
-bool DiskSpace::release() { return std::exchange(is_held_, false) && ftruncate(file_, 0) == 0; }
+bool DiskSpace::release() {
+  return std::exchange(is_held_, false) && ftruncate(file_.get(), 0) == 0;
+}
 
 DiskReading DiskSpace::read_file(uint64_t log_bytes) {
-  const DiskReading reading{.free = std::min(free_disk_of(file_), DiskReading::kUnknown),
+  const DiskReading reading{.free = std::min(free_disk_of(file_.get()), DiskReading::kUnknown),
                             .min_free = std::min(min_free_.load(), DiskReading::kUnknown),
                             .ballast = ballast_,
                             .held = is_held_ ? ballast_ : 0,

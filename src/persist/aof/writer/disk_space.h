@@ -12,6 +12,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/descriptor.h"
 #include "base/mutex.h"
 #include "server_state/disk_use.h"
 
@@ -37,9 +38,6 @@ struct DiskReading {                                // in bytes
 class DiskSpace {
  public:
   DiskSpace() = default;
-  ~DiskSpace();
-  DiskSpace(const DiskSpace&) = delete;
-  DiskSpace& operator=(const DiskSpace&) = delete;
 
   // -- these wait for the disk
   void open(int directory);  // the descriptor of the log's directory; the ballast moves there
@@ -59,7 +57,7 @@ class DiskSpace {
 
   std::atomic<uint64_t> min_free_{0};
   Mutex file_mutex_;
-  int file_ GUARDED_BY(file_mutex_) = -1;
+  Descriptor file_ GUARDED_BY(file_mutex_);
   uint64_t ballast_ GUARDED_BY(file_mutex_) = 0;
   bool is_held_ GUARDED_BY(file_mutex_) = false;
   bool can_allocate_ GUARDED_BY(file_mutex_) = true;
