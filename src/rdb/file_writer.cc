@@ -27,20 +27,14 @@ std::string header_of(uint16_t version) {
   return text;
 }
 
-std::string directory_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == std::string::npos ? "." : path.substr(0, slash + 1);
-}
-
 }  // namespace
 
 Result<std::unique_ptr<FileWriter>> FileWriter::create(const std::string& path,
                                                        const FileForm& form,
                                                        const std::string& temporary_tag) {
   if (path.empty()) return Error{"there is no file to save to: `dbfilename` is empty"};
-  std::string temporary =
-      directory_of(path) + "temp-" + temporary_tag + std::to_string(getpid()) + ".rdb";
-  if (path.find('/') == std::string::npos) temporary.erase(0, 1);  // "." of the working directory
+  const std::string directory = path.substr(0, path.rfind('/') + 1);  // with its slash, or empty
+  std::string temporary = directory + "temp-" + temporary_tag + std::to_string(getpid()) + ".rdb";
   const int file = open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
   if (file < 0) return Error{"cannot create " + temporary + ": " + strerror(errno)};
   std::unique_ptr<FileWriter> writer(new FileWriter(path, std::move(temporary), file, form));

@@ -123,7 +123,7 @@ def test_s3_needs_two_libraries(fixture: Fixture) -> None:
 
 def test_sources_compile_without_them(_: Fixture) -> None:
     """a build with all libraries never compiles these branches"""
-    files = ("search/text/stemmer.cc", "main/stack_trace.cc", "io/child_descriptors.cc",
+    files = ("search/text/stemmer.cc", "main/stack_trace.cc", "io/child_process.cc",
              "store_program/missing_drivers.cc")
     subprocess.run("g++ -std=c++20 -fsyntax-only -Wall -Werror -Isrc -x c++ -".split(), cwd=ROOT, text=True, check=True,
                    input="".join(f'#include "{name}"\n' for name in files))
