@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -33,14 +32,10 @@ MaybeStoreFailure StoreConnection::broken(std::string cause) {
   return StoreFailure{StoreFailure::Kind::kUnavailable, std::move(cause)};
 }
 
-void StoreConnection::close() {
-  if (socket_ >= 0) ::close(std::exchange(socket_, -1));
-}
-
 MaybeStoreFailure StoreConnection::open(StoreProgram& program) {
   Result<int> connected = program.connect();
   if (!connected.ok()) return broken(connected.error());
-  socket_ = *connected;
+  socket_.reset(*connected);
   opened_++;
   map_id = told_timeout_ms_ = 0;
   Result<std::string> login = program.login();
@@ -55,11 +50,12 @@ MaybeStoreFailure StoreConnection::prepare(StoreProgram& program, int64_t timeou
                                            uint64_t required) {
   timeout_ms_ = timeout_ms;
   // A store may have closed an idle connection, or have been restarted.
-  pollfd idle{.fd = socket_, .events = POLLIN};
-  if (socket_ >= 0 && poll(&idle, 1, 0) != 0) close();
+  pollfd idle{.fd = socket_.get(), .events = POLLIN};
+  if (socket_.is_open() && poll(&idle, 1, 0) != 0) close();
   if (required != 0 && required != number())
     return StoreFailure{StoreFailure::Kind::kUnavailable, kStoreHasClosed};
-  if (MaybeStoreFailure failed = socket_ < 0 ? open(program) : MaybeStoreFailure()) return failed;
+  if (MaybeStoreFailure failed = socket_.is_open() ? MaybeStoreFailure() : open(program))
+    return failed;
   if (!program.is_child() || std::exchange(told_timeout_ms_, timeout_ms) == timeout_ms)
     return std::nullopt;
   const std::string ms = to_text(timeout_ms);
@@ -101,16 +97,17 @@ bool StoreConnection::await_answer(int64_t wait_ms) {
 // It reads while it sends, since a store may answer before it has read all.
 MaybeStoreFailure StoreConnection::transfer_some(int wait_ms) {
   constexpr size_t kReadBytes = 64 << 10;
-  if (socket_ < 0) return broken(kStoreHasClosed);
+  if (!socket_.is_open()) return broken(kStoreHasClosed);
   const Bytes unsent = Bytes(transfer_.requests).substr(transfer_.sent);
   const ssize_t sent =
-      unsent.empty() ? 0 : ::send(socket_, unsent.data(), unsent.size(), MSG_NOSIGNAL);
+      unsent.empty() ? 0 : ::send(socket_.get(), unsent.data(), unsent.size(), MSG_NOSIGNAL);
   if (sent > 0) transfer_.sent += static_cast<size_t>(sent);
   const bool has_more = transfer_.sent < transfer_.requests.size();
-  pollfd wanted{.fd = socket_, .events = static_cast<int16_t>(POLLIN | (has_more ? POLLOUT : 0))};
+  pollfd wanted{.fd = socket_.get(),
+                .events = static_cast<int16_t>(POLLIN | (has_more ? POLLOUT : 0))};
   poll(&wanted, 1, wait_ms);
   char piece[kReadBytes];
-  const ssize_t got = recv(socket_, piece, sizeof piece, 0);
+  const ssize_t got = recv(socket_.get(), piece, sizeof piece, 0);
   if (got == 0 || (got < 0 && errno != EAGAIN)) return broken(kStoreHasClosed);
   if (got > 0 || sent > 0) transfer_.heard_ms = monotonic_clock_ms();
   const int64_t silence_ms = timeout_ms_ > kDriverLeastMs ? 2 * timeout_ms_ : kSilenceLeastMs;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "resp/reply_parser.h"
 #include "store/store_failure.h"
 #include "store/store_program.h"
@@ -18,9 +19,6 @@ class StoreConnection {
   // `stops` ends each wait. So does a long silence, but much later than clients give up, since the
   // answer still fills the cache.
   explicit StoreConnection(const std::atomic<bool>& stops) : stops_(stops) {}
-  ~StoreConnection() { close(); }
-  StoreConnection(const StoreConnection&) = delete;
-  StoreConnection& operator=(const StoreConnection&) = delete;
 
   void add(std::span<const Bytes> argv);
   size_t added() const { return added_; }
@@ -32,9 +30,9 @@ class StoreConnection {
   MaybeStoreFailure await_replies();
   const std::vector<ParsedReply>& replies() const { return replies_; }
 
-  uint64_t number() const { return socket_ >= 0 ? opened_ : 0; }  // Each socket has its own.
-  MaybeStoreFailure broken(std::string cause);                    // It closes the socket.
-  void close();
+  uint64_t number() const { return socket_.is_open() ? opened_ : 0; }  // Each socket has its own.
+  MaybeStoreFailure broken(std::string cause);                         // It closes the socket.
+  void close() { socket_.reset(); }
 
   static constexpr uint64_t kUnknownMap = UINT64_MAX;
   uint64_t map_id = 0;  // the map that the next request concerns
@@ -50,7 +48,7 @@ class StoreConnection {
   const std::atomic<bool>& stops_;
   int64_t timeout_ms_ = 0;       // the timeout of the requests under way
   int64_t told_timeout_ms_ = 0;  // the last timeout that was sent on this socket
-  int socket_ = -1;
+  Descriptor socket_;
   uint64_t opened_ = 0;
   std::string out_, in_;
   size_t added_ = 0;

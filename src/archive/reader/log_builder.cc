@@ -18,10 +18,6 @@ namespace cobnut::archive {
 using aof::FileHeader;
 using aof::FrameHeader;
 
-LogBuilder::~LogBuilder() {
-  if (file_ >= 0) close(file_);
-}
-
 Status LogBuilder::add(const std::string& object, const Piece& piece) {
   Bytes bytes = piece.bytes;
   Status sound = Ok{};
@@ -76,9 +72,9 @@ Status LogBuilder::begin_file(aof::FileName name, Bytes& bytes) {
     next->previous_file_bytes = whole_bytes_;
     if (next->marks != 0) next->format = std::max(next->format, aof::kSecondFormat);
   }
-  file_ = openat(directory_.descriptor(), aof::file_name(name.number, name.kind).c_str(),
-                 O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kFileMode);
-  check(file_ >= 0);
+  file_.reset(openat(directory_.descriptor(), aof::file_name(name.number, name.kind).c_str(),
+                     O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kFileMode));
+  check(file_.is_open());
   read_ = written_ = 0;
   whole_bytes_ = take(bytes, FileHeader::kBytes).size();
   output_.reserve(Piece::kBytesMax);
@@ -136,7 +132,8 @@ Status LogBuilder::copy_records(Bytes& bytes) {
 // ---- writing
 
 void LogBuilder::write_at(uint64_t offset, Bytes bytes) {
-  check(lseek(file_, static_cast<off_t>(offset), SEEK_SET) >= 0 && write_all(file_, bytes));
+  check(lseek(file_.get(), static_cast<off_t>(offset), SEEK_SET) >= 0 &&
+        write_all(file_.get(), bytes));
 }
 
 void LogBuilder::write_output() {
@@ -147,9 +144,10 @@ void LogBuilder::write_output() {
 
 // The archive of a killed server may end inside a large frame.
 void LogBuilder::close_file() {
-  if (file_ < 0) return;
-  check(ftruncate(file_, static_cast<off_t>(whole_bytes_)) == 0 && fdatasync(file_) == 0);
-  close(std::exchange(file_, -1));
+  if (!file_.is_open()) return;
+  check(ftruncate(file_.get(), static_cast<off_t>(whole_bytes_)) == 0 &&
+        fdatasync(file_.get()) == 0);
+  file_.reset();
 }
 
 void LogBuilder::check(bool succeeded) {

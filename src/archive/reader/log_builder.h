@@ -14,6 +14,7 @@
 
 #include "archive/format/objects.h"
 #include "archive/format/running_sum.h"
+#include "base/descriptor.h"
 #include "persist/aof/files/log_files.h"
 
 namespace cobnut::archive {
@@ -28,9 +29,6 @@ class LogBuilder {
   };
 
   explicit LogBuilder(const aof::LogDirectory& directory) : directory_(directory) {}
-  ~LogBuilder();
-  LogBuilder(const LogBuilder&) = delete;
-  LogBuilder& operator=(const LogBuilder&) = delete;
 
   Status add(const std::string& object, const Piece& piece);
   // Whether the pieces so far end with all of this file.
@@ -67,7 +65,7 @@ class LogBuilder {
   bool is_shortened_ = false;  // the frame ends at `before`
 
   // the copy
-  int file_ = -1;
+  Descriptor file_;
   uint64_t salt_ = 0;
   uint64_t written_ = 0;      // `output_` follows
   uint64_t whole_bytes_ = 0;  // up to the end of the last complete frame

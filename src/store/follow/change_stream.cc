@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -34,7 +33,7 @@ Status ChangeStream::open(int64_t timeout_ms) {
   Result<std::string> login = program_.login();
   Result<int> connected = login.ok() ? program_.connect() : Error{login.error()};
   RETURN_IF_ERROR(connected);
-  socket_ = *connected;
+  socket_.reset(*connected);
   timeout_ms = std::max(timeout_ms, kDriverLeastMs);
   begins_by_ms_ = monotonic_clock_ms() + 2 * timeout_ms;
   std::string requests = std::move(*login);
@@ -51,7 +50,7 @@ Status ChangeStream::open(int64_t timeout_ms) {
 }
 
 void ChangeStream::close() {
-  if (is_open()) ::close(std::exchange(socket_, -1));
+  socket_.reset();
   awaits_pong_ = awaits_counts_ = false;
   counts_.reset();
   reader_ = {};
@@ -68,14 +67,14 @@ Status ChangeStream::ping() {
 
 // All earlier requests have their replies, so the socket has room.
 Status ChangeStream::send_all(Bytes requests) {
-  const ssize_t sent = send(socket_, requests.data(), requests.size(), MSG_NOSIGNAL);
+  const ssize_t sent = send(socket_.get(), requests.data(), requests.size(), MSG_NOSIGNAL);
   return sent == std::ssize(requests) ? Status(Ok{}) : Error{kStoreHasClosed};
 }
 
 Status ChangeStream::read(const std::function<void(Bytes key)>& changed, Events* events) {
   using enum StreamItem::Kind;
   char piece[kReadBytes];
-  const ssize_t got = recv(socket_, piece, sizeof piece, 0);
+  const ssize_t got = recv(socket_.get(), piece, sizeof piece, 0);
   if (got == 0 || (got < 0 && errno != EAGAIN)) return Error{kStoreHasClosed};
   if (got > 0) unread_.append(piece, static_cast<size_t>(got));
   Bytes rest = unread_;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "base/descriptor.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_reader.h"
 #include "store/store_program.h"
@@ -17,15 +18,12 @@ namespace cobnut::store {
 class ChangeStream {
  public:
   explicit ChangeStream(StoreProgram& program) : program_(program) {}
-  ~ChangeStream() { close(); }
-  ChangeStream(const ChangeStream&) = delete;
-  ChangeStream& operator=(const ChangeStream&) = delete;
 
   // After an error of any call, the caller closes the stream.
   Status open(int64_t timeout_ms);  // asks the store to begin. REQUIRES: !is_open()
   void close();
-  int socket() const { return socket_; }  // to poll; -1: it is closed
-  bool is_open() const { return socket_ >= 0; }
+  int socket() const { return socket_.get(); }  // to poll; -1: it is closed
+  bool is_open() const { return socket_.is_open(); }
   bool has_begun() const { return is_open() && greetings_ == 0; }
 
   Status ping();  // REQUIRES: has_begun() and !awaits_pong()
@@ -45,7 +43,7 @@ class ChangeStream {
   void take_counts(Bytes info, Events* events);
 
   StoreProgram& program_;
-  int socket_ = -1;
+  Descriptor socket_;
   int greetings_ = 0;         // the replies that are still to come before the stream begins
   int64_t begins_by_ms_ = 0;  // monotonic
   bool awaits_login_ = false, awaits_pong_ = false, awaits_counts_ = false;
