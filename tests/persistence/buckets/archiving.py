@@ -13,7 +13,7 @@ from tests.harness import WAIT_SECONDS, Fixture, Server, until
 from tests.harness.archive import Listing, await_archived
 from tests.harness.marks import long, sanitized
 from tests.harness.s3 import BUCKET, KEY_ID, KEYS, SECRET, start_rclone, start_seaweedfs
-from tests.harness.s3_mocks import FaultyProxy, MockIssuer, MockS3
+from tests.harness.s3_mocks import FaultyProxy, MockIssuer, MockS3, Reply
 
 from .child import check_no_secret
 
@@ -121,6 +121,14 @@ def test_secrets(fixture: Fixture) -> None:
             with contextlib.suppress(OSError):
                 check_no_secret(pathlib.Path(f"/proc/{pid}/cmdline").read_text(encoding="utf-8"))
     check_no_secret(server.log())
+
+
+def test_refused_xml(fixture: Fixture) -> None:
+    """the error for XML that is refused names the request and the bucket"""
+    s3 = MockS3(fixture)
+    s3.script = [Reply(body=b"<!DOCTYPE a><a/>")] * 20
+    told = command(fixture, "--list-archive", URL, "--archive-endpoint", s3.url, fails=True)
+    assert all(text in told for text in ("cannot list ", f"{s3.url}/{BUCKET}: ", "the XML has a DOCTYPE")), told
 
 
 def test_check_config(fixture: Fixture) -> None:
