@@ -22,7 +22,7 @@
 #include "base/thread.h"
 #include "resp/request_encoder.h"
 #include "store/child_program.h"
-#include "store_protocol/stderr_lines.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {
@@ -73,7 +73,7 @@ Result<int> listen_without_name(int socket) {
   return file >= 0 ? Result<int>(file) : error;
 }
 
-// A line about one map states the map and its level (store_protocol/stderr_lines.h).
+// A line about one map states the map and its level (store_protocol/store_protocol.h).
 void log_child_stderr(const std::string& line) {
   const size_t tab = line.find('\t');
   if (tab == Bytes::npos) return log::warning("store", "cobnut-store: %s", line.c_str());

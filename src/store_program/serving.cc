@@ -21,7 +21,6 @@
 #include "store_program/client_session.h"
 #include "store_program/follow/streams.h"
 #include "store_program/one_line.h"
-#include "store_protocol/stderr_lines.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store_program {

@@ -53,6 +53,10 @@ struct TableCatalog {
   std::vector<CatalogColumn> columns;
 };
 
+// With --many-maps, a line of stderr has the name of a map, a tab, and a text without tabs. The
+// server logs it as a warning, unless this tag stands before the text.
+constexpr Bytes kNoticeTag = "notice\t";
+
 // What `cobnut-store --report` tells `cobnut --check-config` about one map. Each line of its stderr
 // begins with one of these tags, or else says why the store cannot work.
 namespace report_tag {
