@@ -103,6 +103,7 @@ void StoreLoader::run(size_t index) {
       if (context_.store.mirror != nullptr) context_.mirror_thread.wake();
     } else if (index == 0 && is_due) {
       const MaybeStoreFailure failed = link.ping();
+      if (context_.stops.load()) return;  // The stop fails a ping, and the store is not to blame.
       failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
                                             failed->cause)
              : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
@@ -180,6 +181,7 @@ bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPoin
 // One key that fails again and again makes no outage, and neither does a store that answers.
 void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
   using Kind = StoreFailure::Kind;
+  if (context_.stops.load()) return;
   StoreHealth& health = context_.health;
   if (failure.kind == Kind::kRefused)
     return health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);

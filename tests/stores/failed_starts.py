@@ -82,6 +82,8 @@ def check_refusal(server: Server, reason: str) -> None:
     status, log = server.await_exit(), server.log()
     if status != 1 or reason not in log.partition("cobnut: ")[2] or CRASH_REPORT.search(log):
         raise server.failure(f"ended with status {status}, and was to fail with `{reason}`")
+    if "the store does not answer" in log:
+        raise server.failure("blamed a store that it was stopping")
     server.kill()
 
 
