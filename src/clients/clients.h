@@ -38,12 +38,14 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   int fd = -1;
   bool unix_socket : 1 = false;
   bool tls : 1 = false;
-  bool local : 1 = true;          // the client connects from this machine
-  bool wants_master : 1 = false;  // it has come by master-port
-  bool needs_no_login = true;     // the user `default` was open when the client connected
+  bool local : 1 = true;           // the client connects from this machine
+  bool wants_master : 1 = false;   // it has come by master-port
+  bool needs_no_login : 1 = true;  // the user `default` was open when the client connected
   // The client's loop writes these later too. They stand here to fill the padding.
   std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
   std::atomic<bool> imports{false};          // CLIENT IMPORT-SOURCE
+  // Invalidations go to this connection, for itself or by REDIRECT. Tracking writes it.
+  std::atomic<bool> gets_invalidations{false};
   Mailbox* loop = nullptr;
   HomeLoop* home = nullptr;  // nullptr: it has none (tests)
 

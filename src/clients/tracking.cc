@@ -53,8 +53,8 @@ void for_each_prefix(const Map& prefixes, Bytes name, F f) {
 
 // ---- messages
 
-// The invalidations that a client gets on its own connection, while they are in its loop's mailbox.
-// No mutex is taken after this one.
+// The invalidations that a connection gets, while they are in its loop's mailbox. No mutex is
+// taken after this one.
 struct Tracking::Pending {
   static constexpr uint64_t kNoFence = UINT64_MAX;
 
@@ -63,6 +63,12 @@ struct Tracking::Pending {
     fence = std::min(fence, posted);
   }
 
+  void clear_fence() {
+    const MutexLock guard(mutex);
+    fence = kNoFence;
+  }
+
+  bool repeats = false;  // see repeat_after_reply(). Only the connection's loop uses it.
   Mutex mutex;
   std::list<Invalidation*> unsent GUARDED_BY(mutex);  // in the order of the mailbox
   uint64_t posted GUARDED_BY(mutex) = 0;              // numbers the messages
@@ -76,8 +82,8 @@ class Tracking::Invalidation final : public Message {
   Invalidation(Tracking& tracking, const Tracked& to, Names names, bool apart)
       : tracking_(tracking),
         client_(to.info),
-        told_(to.mode.redirect != nullptr ? to.mode.redirect : to.info),
-        pending_(told_ == client_ ? to.pending : nullptr),
+        told_(receiver_of(to)),
+        pending_(to.pending),
         names_(std::move(names)),
         is_redirected_(to.mode.redirect != nullptr),
         apart_(apart),
@@ -88,11 +94,11 @@ class Tracking::Invalidation final : public Message {
 
   // REQUIRES: Tracking::mutex_ is held, so that Pending::unsent has the order of the mailbox.
   void post() {
-    if (pending_ != nullptr) {
+    {
       const MutexLock guard(pending_->mutex);
       pending_->unsent.push_back(this);
       number_ = ++pending_->posted;
-      client_->alerts.fetch_or(ClientInfo::kInvalidated);
+      told_->alerts.fetch_or(ClientInfo::kInvalidated);
     }
     told_->loop->post(this);
   }
@@ -100,7 +106,7 @@ class Tracking::Invalidation final : public Message {
   void deliver() override {
     tracking_.channels_.delivered(bytes_);
     if (!is_sent_) {
-      const bool precedes_reply = pending_ != nullptr && leave_pending();
+      const bool precedes_reply = leave_pending();
       if (told_->session != nullptr) {
         send(*told_->session, precedes_reply);
       } else if (told_ != client_) {
@@ -120,6 +126,8 @@ class Tracking::Invalidation final : public Message {
       at += each;
     } while (at < names_.size());
   }
+
+  uint64_t number() const { return number_; }
 
  private:
   // Returns true if the message may precede the reply of a deferred command.
@@ -146,12 +154,14 @@ class Tracking::Invalidation final : public Message {
       reply.array(names.size());
       for (const std::string& name : names) reply.bulk(name);
     });
-    precedes_reply ? session.push_before_reply(text) : session.push(text);
+    const bool is_repeated = pending_->repeats && session.keeps_pushes();
+    if (precedes_reply || is_repeated) session.push_before_reply(text);
+    if (!precedes_reply || is_repeated) session.push(text);
   }
 
   Tracking& tracking_;
   const std::shared_ptr<ClientInfo> client_, told_;
-  const std::shared_ptr<Pending> pending_;  // nullptr if another client is told
+  const std::shared_ptr<Pending> pending_;
   const Names names_;
   const bool is_redirected_;  // true also if the client has named itself
   const bool apart_;
@@ -194,12 +204,31 @@ void Tracking::notify(uint64_t id, Names names, bool apart) {
 
 // ---- the order of invalidations and replies (J4)
 
-// Returns nullptr if the client is not tracked.
+const std::shared_ptr<ClientInfo>& Tracking::receiver_of(const Tracked& tracked) {
+  return tracked.mode.redirect != nullptr ? tracked.mode.redirect : tracked.info;
+}
+
+std::shared_ptr<Tracking::Pending> Tracking::add_receiver(ClientInfo& client) {
+  Receiver& receiver = receivers_[client.id];
+  if (receiver.clients++ == 0) receiver.pending = std::make_shared<Pending>();
+  client.gets_invalidations.store(true, std::memory_order_relaxed);
+  return receiver.pending;
+}
+
+void Tracking::remove_receiver(ClientInfo& client) {
+  const auto found = receivers_.find(client.id);
+  ASSERT(found != receivers_.end());
+  if (--found->second.clients > 0) return;
+  receivers_.erase(found);
+  client.gets_invalidations.store(false, std::memory_order_relaxed);
+}
+
+// Returns nullptr if the client gets no invalidations.
 std::shared_ptr<Tracking::Pending> Tracking::pending_of(const ClientInfo& client) {
-  if (!client.tracked.load(std::memory_order_relaxed)) return nullptr;
+  if (!client.gets_invalidations.load(std::memory_order_relaxed)) return nullptr;
   const MutexLock guard(mutex_);
-  const auto found = tracked_.find(client.id);
-  return found == tracked_.end() ? nullptr : found->second.pending;
+  const auto found = receivers_.find(client.id);
+  return found == receivers_.end() ? nullptr : found->second.pending;
 }
 
 void Tracking::send_pending(Session& session) {
@@ -209,7 +238,11 @@ void Tracking::send_pending(Session& session) {
   std::list<Invalidation*> unsent;
   {
     const MutexLock guard(pending->mutex);
-    unsent.swap(pending->unsent);
+    const uint64_t fence = session.keeps_pushes() ? pending->fence : Pending::kNoFence;
+    const auto follows_reply = [fence](const Invalidation* each) { return each->number() > fence; };
+    unsent.splice(unsent.end(), pending->unsent, pending->unsent.begin(),
+                  std::ranges::find_if(pending->unsent, follows_reply));
+    if (!pending->unsent.empty()) session.info().alerts.fetch_or(ClientInfo::kInvalidated);
   }
   for (Invalidation* message : unsent) message->send(session, true);
 }
@@ -217,8 +250,15 @@ void Tracking::send_pending(Session& session) {
 void Tracking::clear_fence(Session& session) {
   const std::shared_ptr<Pending> pending = pending_of(session.info());
   if (pending == nullptr) return;
-  const MutexLock guard(pending->mutex);
-  pending->fence = Pending::kNoFence;
+  pending->clear_fence();
+  pending->repeats = false;
+}
+
+void Tracking::repeat_after_reply(Session& session) {
+  const std::shared_ptr<Pending> pending = pending_of(session.info());
+  if (pending == nullptr) return;
+  pending->clear_fence();
+  pending->repeats = true;
 }
 
 void Tracking::set_fence(const ClientInfo& client) {
@@ -245,10 +285,11 @@ void Tracking::start(Session& session, TrackingMode mode) {
   if (tracked_.empty()) period_.fetch_add(1);
   for (const std::string& prefix : mode.prefixes) prefixes_[prefix].insert(id);
   const auto [at, comes] = tracked_.try_emplace(id);
-  at->second.mode = std::move(mode);
+  Tracked tracked{session.info().shared_from_this(), std::move(mode), nullptr};
+  tracked.pending = add_receiver(*receiver_of(tracked));
+  if (!comes) remove_receiver(*receiver_of(at->second));
+  at->second = std::move(tracked);
   if (!comes) return;
-  at->second.info = session.info().shared_from_this();
-  at->second.pending = std::make_shared<Pending>();
   clients_.fetch_add(1);
   change_listeners_.listen();
   const MutexLock ids_guard(ids_mutex_);
@@ -267,6 +308,7 @@ void Tracking::stop(Session& session) {
     clients->second.erase(id);
     if (clients->second.empty()) prefixes_.erase(clients);
   }
+  remove_receiver(*receiver_of(found->second));
   tracked_.erase(found);
   clients_.fetch_sub(1);
   change_listeners_.stop_listening();
@@ -281,7 +323,9 @@ std::optional<TrackingMode> Tracking::mode(const Session& session) {
   return found->second.mode;
 }
 
+// The message is about keys that the reply of the running command shows, so it follows that (J1).
 void Tracking::notify_all(Session& session) {
+  set_fence(session.info());
   const MutexLock guard(mutex_);
   notify(session.client.id, {}, false);
 }

@@ -14,11 +14,15 @@
 //  J3  Messages on their way count as those of Channels do (C3): above that limit writers wait.
 //  J4  A client is told of a change before a reply or a message shows it a later change of another
 //      client. Otherwise it would take a job from a queue, and read the job's data from its old
-//      copies. Each way has its own means:
-//        a batch        It ends before a tracked client whose requests would follow a write. Each
+//      copies. This holds on the connection that gets the invalidations, also if REDIRECT has named
+//      it. Each way has its own means:
+//        a batch        It ends before such a client, if its requests would follow a write. Each
 //                       command first sends what is on its way to its client (send_pending()).
 //        a deferred     Only what is posted after the command has run waits for its reply
-//        command        (set_fence()).
+//        command        (set_fence()). The reply may bypass the mailbox, as that of a script does,
+//                       so it calls send_pending() too.
+//        a task         It reads at many moments. So what is posted meanwhile is sent before its
+//                       reply, and again after it (repeat_after_reply()).
 //        a blocked      Its reply is posted at its place among the changes (Effects::post_later()).
 //        client
 //        PUBLISH        In EXEC or a script, it first sends the invalidations so far
@@ -87,11 +91,13 @@ class Tracking final : public ChangeListener {
   void stop(Session& session);                      // without tracking: nothing
   std::optional<TrackingMode> mode(const Session& session);
   void notify_all(Session& session);  // that all keys may have changed
-  // Sends the invalidations that have not left the mailbox yet. ClientInfo::kInvalidated says that
-  // there may be some. REQUIRES: the session waits for no reply, and its output is closed.
+  // Sends the invalidations that have not left the mailbox yet, and may precede the next reply.
+  // ClientInfo::kInvalidated says that there may be some. REQUIRES: the session's output is closed.
   void send_pending(Session& session);
   // A command of the session is deferred. Invalidations precede its reply until set_fence().
   void clear_fence(Session& session);
+  // Like clear_fence(), but each invalidation that precedes the reply also follows it.
+  void repeat_after_reply(Session& session);
 
   // -- who holds the shards of the keys
   void on_changes(const Effects& effects) override;
@@ -131,10 +137,18 @@ class Tracking final : public ChangeListener {
   struct Tracked {
     std::shared_ptr<ClientInfo> info;
     TrackingMode mode;
+    std::shared_ptr<Pending> pending;  // shared with its Receiver
+  };
+  // A connection that gets invalidations.
+  struct Receiver {
     std::shared_ptr<Pending> pending;
+    size_t clients = 0;  // the tracked clients whose invalidations it gets
   };
   using Names = std::vector<std::string>;
 
+  static const std::shared_ptr<ClientInfo>& receiver_of(const Tracked& tracked);
+  std::shared_ptr<Pending> add_receiver(ClientInfo& client) NEEDS(mutex_);
+  void remove_receiver(ClientInfo& client) NEEDS(mutex_);
   std::shared_ptr<Pending> pending_of(const ClientInfo& client);
   Table& table_of(const Key& key);
   void drop_if_outdated(Table& table) NEEDS(table.mutex);
@@ -165,6 +179,7 @@ class Tracking final : public ChangeListener {
   std::atomic<uint64_t> period_{1};           // rises when the first client comes
   Mutex mutex_;
   std::map<uint64_t, Tracked> tracked_ GUARDED_BY(mutex_);
+  std::map<uint64_t, Receiver> receivers_ GUARDED_BY(mutex_);  // no more than tracked_
   std::map<std::string, std::set<uint64_t>, std::less<>> prefixes_ GUARDED_BY(mutex_);
   // The keys of tracked_ once more, for threads that hold a table's mutex. No mutex is taken after
   // this one.

@@ -40,7 +40,7 @@ size_t long_request_bytes(const Session& session) {
   const auto may_write = [](const Request& request) {
     return request.spec != nullptr && may_have_written(*request.spec);
   };
-  return session.info().tracked.load(std::memory_order_relaxed) &&
+  return session.info().gets_invalidations.load(std::memory_order_relaxed) &&
          std::ranges::any_of(batch, may_write);
 }
 

@@ -147,6 +147,20 @@ def test_not_tracked(fixture: SearchFixture) -> None:
     assert cache.read() == [b"invalidate", [b"mark"]]
 
 
+def test_invalidation_during_query(fixture: SearchFixture) -> None:
+    """a query may show a key before or after a write, so the invalidation both precedes and follows its reply"""
+    node, admin = fixture.node("--threads", 1)
+    prepare_long_query(admin)
+    admin.ok("CONFIG SET search-timeout 3600000")
+    run(cache := fixture.connect(node), lines("HELLO 3; CLIENT TRACKING ON BCAST PREFIX mark"))
+    cache.send_requests([LONG_QUERY])
+    until("the query runs", lambda: "cmd=ft.search" in admin.text("CLIENT LIST").lower())
+    admin.ok("SET mark 1", "FT.DROPINDEX long")
+    assert cache.read() == [b"invalidate", [b"mark"]]
+    assert resp.is_error(reply := cache.read()), reply
+    assert cache.read() == [b"invalidate", [b"mark"]]
+
+
 def test_long_query(fixture: SearchFixture) -> None:
     """a long query ends at its timeout, or with its client, permissions, index or server; its loop serves others"""
     node, admin = fixture.node("--threads", 1)

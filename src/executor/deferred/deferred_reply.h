@@ -31,6 +31,8 @@ namespace cobnut {
   if (home.clock.weighs()) home.clock.weigh(request, stats.outcome, reply.bytes());
   if (stats.outcome == Outcome::kRejected) note_refusal(session, request, home.server);
   if (lease_losses != nullptr) home.gate.check(session, *lease_losses);
+  if (session.info().alerts.load(std::memory_order_relaxed) & ClientInfo::kInvalidated) [[unlikely]]
+    home.server.tracking.send_pending(session);  // J4
   if (has_next) {
     append_reply(session, reply);
     home.sessions.touch(session);

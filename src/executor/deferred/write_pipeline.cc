@@ -87,8 +87,10 @@ DeferredCommand* DeferredCommand::try_following_write(std::span<const Bytes> arg
     return nullptr;
   const Store* const store = server.stores.of_key(session_.client.db, key.bytes);
   DeferredCommand* following = nullptr;
-  if (store != nullptr && store == server.stores.of_key(0, after->key) &&
-      takes_further_write(server, *store) && shard.outbox.find(key.bytes) == nullptr &&
+  // An invalidation may have been posted before the shard was locked, and the reply would pass it.
+  if (session_.info().alerts.load() == 0 && store != nullptr &&
+      store == server.stores.of_key(0, after->key) && takes_further_write(server, *store) &&
+      shard.outbox.find(key.bytes) == nullptr &&
       !pause_reason(DispatchStage::kSlice, write, server, monotonic_clock_ms())) {
     following = new DeferredCommand(owner_, write, {});
     following->request_wait_.after = after;

@@ -31,7 +31,7 @@ Task::Task(Context& cx, Args args, const Traits& traits)
   if (!needs_lease(cx.spec)) return;  // Its reply shows no key.
   deferred_->require_lease();
   session().keep_pushes();
-  server.tracking.set_fence(session().info());
+  server.tracking.repeat_after_reply(session());
 }
 
 void Task::start() {

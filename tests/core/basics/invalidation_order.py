@@ -1,11 +1,13 @@
 """A client hears that its copy is old before a reply or a message shows it a later change."""
+import itertools
+from collections.abc import Sequence
 from typing import Any
 
 from tests.harness import Client, Fixture, Server, resp, until
 from tests.harness.marks import sanitized
 from tests.harness.requests import Request, lines
 
-from .tracking import tracking_client
+from .tracking import invalidated, tracking_client
 
 THREADS = (1, 2)
 INVALIDATION = [b"invalidate", [b"k"]]
@@ -86,25 +88,71 @@ def test_invalidation_before_message(fixture: Fixture) -> None:
             assert two_next(worker) == [INVALIDATION, message]
 
 
+def check_poll(server: Server, writer: Client, worker: Client, reader: Client, polls: Sequence[Sequence[object]],
+               is_worker_first: bool) -> None:
+    """The worker gets the invalidations of what the reader has read."""
+    sends = [(writer, lines("SET k new; LPUSH jobs job")), (worker, polls)]
+    reader.call("GET", "k")
+    server.pause()  # So the requests of both clients arrive together.
+    for client, requests in reversed(sends) if is_worker_first else sends:
+        client.send_requests(requests)
+    server.resume()
+    received: list[Any] = []
+    for _ in polls:
+        received.append(worker.read())
+        while isinstance(received[-1], resp.Push):
+            received.append(worker.read())
+    two_next(writer)
+    before_job = list(itertools.takewhile(lambda each: "job" not in repr(each), received))
+    assert before_job == received or INVALIDATION in before_job, (polls[0], received)
+    assert invalidated(worker) or INVALIDATION in received
+    writer.call("DEL", "jobs")
+
+
+def check_polls(fixture: Fixture, server: Server, worker: Client, reader: Client) -> None:
+    # The polls note no key, so that only `k` is invalidated.
+    pop, peek = "return redis.call('LPOP', KEYS[1])", "return redis.call('KEYS', 'j*')"
+    kinds = [lines("LPOP jobs") * 20, lines("BLPOP jobs 0"), lines("MULTI; LPOP jobs; EXEC") * 5, lines("KEYS j*") * 5,
+             [("EVAL", pop, 1, "jobs")] * 5, [("EVAL_RO", peek, 0)] * 5, [("FCALL", "pop", 1, "jobs")] * 5,
+             [("MULTI",), ("EVAL", pop, 1, "jobs"), ("EXEC",)] * 5]
+    writers = [fixture.connect(server), fixture.connect(server)]  # Two threads get one each.
+    writers[0].call("FUNCTION", "LOAD", "REPLACE",
+                    f"#!lua name=polls\nredis.register_function('pop', function(KEYS) {pop} end)")
+    for _, polls, writer, is_worker_first in itertools.product(range(5), kinds, writers, (False, True)):
+        check_poll(server, writer, worker, reader, polls, is_worker_first)
+
+
 @sanitized
 def test_invalidation_before_polled_job(fixture: Fixture) -> None:
-    """a client that polls hears of earlier writes before it gets its job"""
-    polls = 20
+    """a client that polls by any kind of command hears of earlier writes before it gets its job"""
     for threads in THREADS:
         with fixture.running(["--threads", threads]) as server:
-            worker, writer = tracking_client(fixture, server), fixture.connect(server)
-            for _ in range(100):
-                worker.call("GET", "k")
-                server.pause()  # So the requests of both clients arrive together.
-                writer.send_requests(lines("SET k new; LPUSH q job"))
-                worker.send_requests([("LPOP", "q")] * polls)
-                server.resume()
-                received = [worker.read() for _ in range(polls + 1)]
-                two_next(writer)
-                if b"job" in received:
-                    assert received.index(INVALIDATION) < received.index(b"job"), received
-                else:
-                    writer.call("DEL", "q")
+            for options in ((), ("BCAST", "PREFIX", "k")):
+                with tracking_client(fixture, server, *options) as worker:
+                    check_polls(fixture, server, worker, worker)
+
+
+@sanitized
+def test_redirected_invalidation_before_polled_job(fixture: Fixture) -> None:
+    """the same holds for the target of REDIRECT, also after another client has ceased to name it"""
+    for threads in THREADS:
+        with fixture.running(["--threads", threads]) as server:
+            worker = fixture.connect(server)
+            redirect = ("REDIRECT", str(worker.call_all(lines("HELLO 3; CLIENT ID"))[-1]))
+            reader = tracking_client(fixture, server)
+            assert reader.call("CLIENT", "TRACKING", "ON", *redirect) == b"OK"
+            tracking_client(fixture, server, *redirect).ok("CLIENT TRACKING OFF")
+            check_polls(fixture, server, worker, reader)
+
+
+def test_tracking_begun_in_transaction(fixture: Fixture) -> None:
+    """the reads of the transaction that turns tracking on are invalidated after its reply"""
+    with fixture.running() as server:
+        client = fixture.connect(server)
+        client.call("HELLO", 3)
+        replies = client.call_all([*lines("MULTI; CLIENT TRACKING ON; GET k"), ("EVAL", "return 1", 0), ("EXEC",)])
+        assert replies[-1] == [b"OK", None, 1]
+        assert client.read() == [b"invalidate", None]
 
 
 @sanitized
