@@ -14,7 +14,7 @@ namespace cobnut::archive {
 namespace {
 
 constexpr int64_t kStopMostMs = 10'000, kHurriedStopMostMs = 2000;
-constexpr int64_t kNextTermLeastMs = 1000, kNextTermMostMs = 60'000;  // after a failure
+constexpr int64_t kNextHistoryLeastMs = 1000, kNextHistoryMostMs = 60'000;  // after a failure
 
 std::string address_of(const Options& options) {
   utsname machine{};
@@ -28,12 +28,12 @@ uint64_t seconds_up(int64_t ms) {
 }
 
 // Empty: the archive has all of this term, which has ended.
-std::string cause_of_gap(Term& term, const Status& written) {
-  const Term::State state = term.update();
+std::string cause_of_gap(LiveHistory& live, const Status& written) {
+  const LiveHistory::State state = live.update();
   if (!written.ok()) return written.error();
   if (state.end_reason == EndReason::kBroken)
     return "the AOF is interrupted, or the clock was set back";
-  const bool is_unsent = !term.archived() && state.acknowledged.end.offset.file != 0;
+  const bool is_unsent = !live.archived() && state.acknowledged.end.offset.file != 0;
   return is_unsent ? "this master has stepped down before its first base" : "";
 }
 
@@ -64,28 +64,29 @@ void Archiver::tick() {
   const Options& options = server_.options.current();
   schedule_.interval_ms.store(*parse_duration_ms(options.archive_interval));
   schedule_.keep_ms.store(*parse_duration_ms(options.archive_keep));
-  const std::shared_ptr<Term> current = term();
+  const std::shared_ptr<LiveHistory> current = live();
   if (current ? current->has_archived_all() : !leads(server_))
     complete_ms_.store(monotonic_clock_ms());
-  if (!current) return begin_term_if_due();
+  if (!current) return begin_history_if_due();
   current->update();
   current->tail().keep_reserve(options.min_free_disk);
-  if (const std::optional<Term::Point> archived = current->archived())
+  if (const std::optional<LiveHistory::Point> archived = current->archived())
     complete_ms_.store(std::max(complete_ms_.load(), archived->time.clock_ms));
 }
 
-void Archiver::begin_term_if_due() {
+void Archiver::begin_history_if_due() {
   if (!leads(server_)) {
     health_.recover(Health::kTransfer);
     return health_.recover(Health::kHistory);
   }
   // A rewrite may be replacing the file at which the last history has failed.
-  const bool awaits_rewrite = next_term_ms_.load() != 0 && server_.aof.compaction_runs.load();
-  if (!obstacle().empty() || awaits_rewrite || monotonic_clock_ms() < next_term_ms_.load()) return;
-  const auto next = std::make_shared<Term>(server_, log_);
+  const bool awaits_rewrite = next_history_ms_.load() != 0 && server_.aof.compaction_runs.load();
+  if (!obstacle().empty() || awaits_rewrite || monotonic_clock_ms() < next_history_ms_.load())
+    return;
+  const auto next = std::make_shared<LiveHistory>(server_, log_);
   {
     const MutexLock lock(mutex_);
-    term_ = next;
+    live_ = next;
   }
   post_with_all_shards(server_, [this, next] { next->begin(feed_); });
   thread_.wake();
@@ -94,12 +95,12 @@ void Archiver::begin_term_if_due() {
 void Archiver::begin_stop() {
   const int64_t most_ms = server_.lifecycle.hurries() ? kHurriedStopMostMs : kStopMostMs;
   stop_by_ms_ = monotonic_clock_ms() + most_ms;
-  if (const std::shared_ptr<Term> current = term()) current->end(EndReason::kStopped);
+  if (const std::shared_ptr<LiveHistory> current = live()) current->end(EndReason::kStopped);
   thread_.wake();
 }
 
 void Archiver::end() {
-  while (term() != nullptr && monotonic_clock_ms() < stop_by_ms_)
+  while (live() != nullptr && monotonic_clock_ms() < stop_by_ms_)
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   thread_.request_stop();
   bucket_->cancel();
@@ -108,9 +109,9 @@ void Archiver::end() {
 
 // ---- any thread
 
-std::shared_ptr<Term> Archiver::term() const {
+std::shared_ptr<LiveHistory> Archiver::live() const {
   const MutexLock lock(mutex_);
-  return term_;
+  return live_;
 }
 
 std::string Archiver::obstacle() const {
@@ -119,7 +120,7 @@ std::string Archiver::obstacle() const {
 }
 
 void Archiver::note_demotion() {
-  if (const std::shared_ptr<Term> current = term()) current->end(EndReason::kDemoted);
+  if (const std::shared_ptr<LiveHistory> current = live()) current->end(EndReason::kDemoted);
 }
 
 ArchiveStats Archiver::stats() const {
@@ -130,7 +131,7 @@ ArchiveStats Archiver::stats() const {
                      .errors = health_.errors.load(),
                      .gaps = health_.gaps.load(),
                      .compression_us = health_.compression_us.load()};
-  const std::shared_ptr<Term> current = term();
+  const std::shared_ptr<LiveHistory> current = live();
   if (!current && (!server_.lifecycle.has_data() || !leads(server_))) return stats;
   stats.error = obstacle();
   if (stats.error.empty()) stats.error = health_.error();
@@ -150,8 +151,8 @@ ArchiveStats Archiver::stats() const {
 
 void Archiver::run() {
   int64_t backoff_ms = 0;
-  while (thread_.wait_for_work([this] { return term() != nullptr; })) {
-    const std::shared_ptr<Term> current = term();
+  while (thread_.wait_for_work([this] { return live() != nullptr; })) {
+    const std::shared_ptr<LiveHistory> current = live();
     const Status written = write_history(*current);
     current->end(EndReason::kBroken);
     current->tail().release_all();
@@ -161,24 +162,24 @@ void Archiver::run() {
                    current->name().c_str(), cause.c_str());
     }
     if (!written.ok() && !thread_.is_stopping()) health_.fail(Health::kHistory, written.error());
-    backoff_ms =
-        std::clamp(current->archived() ? 0 : 2 * backoff_ms, kNextTermLeastMs, kNextTermMostMs);
-    next_term_ms_.store(written.ok() ? 0 : monotonic_clock_ms() + backoff_ms);
+    backoff_ms = std::clamp(current->archived() ? 0 : 2 * backoff_ms, kNextHistoryLeastMs,
+                            kNextHistoryMostMs);
+    next_history_ms_.store(written.ok() ? 0 : monotonic_clock_ms() + backoff_ms);
     const MutexLock lock(mutex_);
-    term_.reset();
+    live_.reset();
   }
 }
 
-Status Archiver::write_history(Term& term) {
-  Pruner pruner(open_bucket(options_), term, health_, schedule_);
+Status Archiver::write_history(LiveHistory& live) {
+  Pruner pruner(open_bucket(options_), live, health_, schedule_);
   RETURN_IF_ERROR(pruner.start());
   const auto pause = [&](int64_t ms) -> Status {
     if (ms > 0) thread_.wait_for(std::chrono::milliseconds(ms));
     if (thread_.is_stopping()) return Error{"the server stops before all is sent"};
-    const Status held = term.tail().check_held();
+    const Status held = live.tail().check_held();
     return held.ok() ? pruner.check_own_objects() : held;
   };
-  return HistoryWriter(term, *bucket_, health_, schedule_, pause).run(address_of(options_));
+  return HistoryWriter(live, *bucket_, health_, schedule_, pause).run(address_of(options_));
 }
 
 }  // namespace cobnut::archive

@@ -30,11 +30,11 @@ class Archiver final : public Archive {
   void note_demotion() override;
 
  private:
-  std::shared_ptr<Term> term() const;
+  std::shared_ptr<LiveHistory> live() const;
   std::string obstacle() const;
-  void begin_term_if_due();
+  void begin_history_if_due();
   void run();
-  Status write_history(Term& term);
+  Status write_history(LiveHistory& live);
 
   Server& server_;
   aof::AofManager& log_;
@@ -44,11 +44,12 @@ class Archiver final : public Archive {
   Schedule schedule_;
   Health health_;
   // Monotonic times. The archive has all that this master had acknowledged at the first.
-  std::atomic<int64_t> complete_ms_{0}, next_term_ms_{0};
+  std::atomic<int64_t> complete_ms_{0}, next_history_ms_{0};
   int64_t stop_by_ms_ = 0;
 
   mutable Mutex mutex_;
-  std::shared_ptr<Term> term_ GUARDED_BY(mutex_);  // The main thread sets it, and ours resets it.
+  std::shared_ptr<LiveHistory> live_
+      GUARDED_BY(mutex_);  // The main thread sets it, and ours resets it.
   Worker thread_;
 };
 

@@ -21,42 +21,42 @@ constexpr uint64_t kSmallPiecesMax = 64;
 
 }  // namespace
 
-HistoryWriter::HistoryWriter(Term& term, Bucket& bucket, Health& health, const Schedule& schedule,
-                             const Uploader::Pause& pause)
-    : term_(term),
-      tail_(term.tail()),
-      bucket_(bucket, term.shard()),
+HistoryWriter::HistoryWriter(LiveHistory& live, Bucket& bucket, Health& health,
+                             const Schedule& schedule, const Uploader::Pause& pause)
+    : live_(live),
+      tail_(live.tail()),
+      bucket_(bucket, live.shard()),
       health_(health),
       schedule_(schedule),
       pause_(pause),
       uploader_(bucket_, health, pause) {
-  history_.name = base_id_.history = term.name();
-  stream_.next = {{term.name(), Series::Kind::kStream}, 1};
-  base_upload_.next = {{term.name(), Series::Kind::kBase}, 1};
+  history_.name = base_id_.history = live.name();
+  stream_.next = {{live.name(), Series::Kind::kStream}, 1};
+  base_upload_.next = {{live.name(), Series::Kind::kBase}, 1};
 }
 
 Status HistoryWriter::run(const std::string& server) {
   history_.server = server;
-  Result<bool> has_cut = await_first_cut();
-  RETURN_IF_ERROR(has_cut);
-  if (!*has_cut) return Ok{};
+  Result<bool> has_first_base = await_first_base();
+  RETURN_IF_ERROR(has_first_base);
+  if (!*has_first_base) return Ok{};
   RETURN_IF_ERROR(begin_history());
   Status sent = send_rounds();
   save_sent_files(tail_.directory(), known_files());
-  if (scanner_.has_found_damage()) term_.ask_for_rewrite();
+  if (scanner_.has_found_damage()) live_.ask_for_rewrite();
   return sent;
 }
 
 // False: the term has ended before anything of it was acknowledged.
-Result<bool> HistoryWriter::await_first_cut() {
+Result<bool> HistoryWriter::await_first_base() {
   for (int64_t pause_ms = 1;; pause_ms = std::min(2 * pause_ms, kRoundMs)) {
-    const Term::State state = term_.update();
+    const LiveHistory::State state = live_.update();
     if (std::optional<Result<aof::LogCut>> cut = tail_.take_cut()) {
-      if (cut->ok()) next_cut_ = std::move(**cut);
-      if (!cut->ok()) term_.ask_for_cut();
+      if (cut->ok()) next_base_ = std::move(**cut);
+      if (!cut->ok()) live_.ask_for_base();
     }
-    if (next_cut_ && state.acknowledged.end.offset >= next_cut_->end.offset) {
-      sent_ = {next_cut_->end, {0, next_cut_->time_ms}, state.acknowledged.slots};
+    if (next_base_ && state.acknowledged.end.offset >= next_base_->end.offset) {
+      sent_ = {next_base_->end, {0, next_base_->time_ms}, state.acknowledged.slots};
       return true;
     }
     if (state.end_reason != EndReason::kOpen) return false;
@@ -66,17 +66,17 @@ Result<bool> HistoryWriter::await_first_cut() {
 
 // The manifest comes before any listing, since it makes the directory of a new archive.
 Status HistoryWriter::begin_history() {
-  history_.ancestors = term_.ancestors();
-  history_.since_ms = history_.changed_ms = history_.until_ms = next_cut_->time_ms;
-  history_.end = next_cut_->end.offset;
-  Status done = await_sync(next_cut_->end);
+  history_.ancestors = live_.ancestors();
+  history_.since_ms = history_.changed_ms = history_.until_ms = next_base_->time_ms;
+  history_.end = next_base_->end.offset;
+  Status done = await_sync(next_base_->end);
   if (done.ok()) done = uploader_.retry([this] { return bucket_.announce(); });
   if (done.ok()) done = put_manifest();
   RETURN_IF_ERROR(done);
 
   Result<Catalog> catalog = uploader_.read<Catalog>();
   RETURN_IF_ERROR(catalog);
-  find_parent(history_, *catalog, *next_cut_, tail_);
+  find_parent(history_, *catalog, *next_base_, tail_);
   base_.files = load_sent_files(tail_.directory());
   Result<ListedPieces> listed =
       base_.files.empty() ? ListedPieces() : uploader_.read<ListedPieces>();
@@ -93,8 +93,8 @@ Status HistoryWriter::send_rounds() {
     // A restore stops at the first frame that is too late, so it would miss all after such a step.
     const int64_t now_ms = wall_clock_ms();
     latest_ms = std::max({latest_ms, now_ms, history_.changed_ms});
-    if (now_ms < latest_ms - kClockBackMostMs) term_.end(EndReason::kBroken);
-    const Term::State state = term_.update();
+    if (now_ms < latest_ms - kClockBackMostMs) live_.end(EndReason::kBroken);
+    const LiveHistory::State state = live_.update();
     const bool is_open = state.end_reason == EndReason::kOpen,
                has_base = history_.newest_base.number != 0;
     if (!is_open && !has_base && state.end_reason != EndReason::kStopped) return Ok{};
@@ -102,12 +102,12 @@ Status HistoryWriter::send_rounds() {
       history_.end_reason = state.end_reason;
       return publish(state.acknowledged);
     }
-    Status done = goal_ ? Ok{} : choose_goal(state);
-    if (done.ok() && goal_) done = advance_stream();
+    Status done = next_point_ ? Ok{} : choose_next_point(state);
+    if (done.ok() && next_point_) done = advance_stream();
     if (done.ok() && !unsent_files_.empty() && (is_open || !has_base)) done = advance_base();
-    const bool has_work = goal_ || !unsent_files_.empty() || !is_open;
+    const bool has_work = next_point_ || !unsent_files_.empty() || !is_open;
     if (!has_work) scanner_.close();
-    if (done.ok() && term_.has_archived_all() && term_.take_rival()) {
+    if (done.ok() && live_.has_archived_all() && live_.take_other_master()) {
       history_.changed_ms = std::max(history_.changed_ms, now_ms);
       done = publish(sent_);
     }
@@ -118,7 +118,7 @@ Status HistoryWriter::send_rounds() {
 
 // ---- the stream
 
-bool HistoryWriter::is_manifest_due(const Term::Point& point) const {
+bool HistoryWriter::is_manifest_due(const LiveHistory::Point& point) const {
   const int64_t last_ms = sent_.time.clock_ms;
   const bool is_time =
       last_ms == 0 || monotonic_clock_ms() - last_ms >= schedule_.interval_ms.load();
@@ -126,30 +126,30 @@ bool HistoryWriter::is_manifest_due(const Term::Point& point) const {
 }
 
 // A complete file goes at once, so that little is left when the interval is over.
-bool HistoryWriter::is_stream_due(const Term::State& state) const {
-  const Term::Point& now = state.acknowledged;
+bool HistoryWriter::is_stream_due(const LiveHistory::State& state) const {
+  const LiveHistory::Point& now = state.acknowledged;
   if (state.end_reason != EndReason::kOpen) return now.end.offset != history_.end;
   return is_manifest_due(now) || now.end.offset.file > history_.end.file;
 }
 
 // The stream stops at each cut, so that a piece ends there. A cut that has not come yet lies after
 // `state`.
-Status HistoryWriter::choose_goal(const Term::State& state) {
+Status HistoryWriter::choose_next_point(const LiveHistory::State& state) {
   if (std::optional<Result<aof::LogCut>> cut = tail_.take_cut()) {
-    has_asked_for_cut_ = false;
-    if (cut->ok()) next_cut_ = std::move(**cut);
+    has_asked_for_base_ = false;
+    if (cut->ok()) next_base_ = std::move(**cut);
   }
-  if (next_cut_ && next_cut_->end.offset <= state.acknowledged.end.offset) {
-    goal_ = {next_cut_->end, {sent_.time.clock_ms, next_cut_->time_ms}, sent_.slots};
+  if (next_base_ && next_base_->end.offset <= state.acknowledged.end.offset) {
+    next_point_ = {next_base_->end, {sent_.time.clock_ms, next_base_->time_ms}, sent_.slots};
   } else if (is_stream_due(state)) {
-    goal_ = state.acknowledged;
+    next_point_ = state.acknowledged;
   }
-  if (is_base_due() && !std::exchange(has_asked_for_cut_, true)) term_.ask_for_cut();
-  return goal_ ? await_sync(goal_->end) : Ok{};
+  if (is_base_due() && !std::exchange(has_asked_for_base_, true)) live_.ask_for_base();
+  return next_point_ ? await_sync(next_point_->end) : Ok{};
 }
 
 Status HistoryWriter::await_sync(const aof::LogEnd& end) {
-  while (!term_.is_synced(end)) {
+  while (!live_.is_synced(end)) {
     RETURN_IF_ERROR(pause_(kSoonMs));
   }
   return Ok{};
@@ -157,7 +157,7 @@ Status HistoryWriter::await_sync(const aof::LogEnd& end) {
 
 Status HistoryWriter::advance_stream() {
   aof::LogOffset& at = history_.end;
-  const aof::LogOffset to = goal_->end.offset;
+  const aof::LogOffset to = next_point_->end.offset;
   const aof::FileName name{.number = at.file};
   RETURN_IF_ERROR(scanner_.open(tail_, name, at.file == to.file ? to.byte : UINT64_MAX));
   const aof::FileHeader& header = scanner_.header();
@@ -175,8 +175,8 @@ Status HistoryWriter::advance_stream() {
     tail_.release_stream_before(at.file);
   }
   if (at != to) return Ok{};
-  if (next_cut_ && next_cut_->end.offset == at) begin_base();
-  const Term::Point reached = *std::exchange(goal_, std::nullopt);
+  if (next_base_ && next_base_->end.offset == at) begin_base();
+  const LiveHistory::Point reached = *std::exchange(next_point_, std::nullopt);
   return is_manifest_due(reached) ? publish(reached) : Ok{};
 }
 
@@ -191,7 +191,7 @@ void HistoryWriter::note_frames(const FileScanner::Frames& frames) {
 }
 
 // REQUIRES: the stream is sent up to `point`.
-Status HistoryWriter::publish(const Term::Point& point) {
+Status HistoryWriter::publish(const LiveHistory::Point& point) {
   history_.until_ms =
       std::max({history_.until_ms, history_.changed_ms, base_id_.time_ms, point.time.unix_ms});
   sent_ = point;
@@ -201,7 +201,7 @@ Status HistoryWriter::publish(const Term::Point& point) {
     saved_ms_ = now_ms;
     save_sent_files(tail_.directory(), known_files());
   }
-  if (history_.newest_base.number != 0) term_.note_archived(sent_);
+  if (history_.newest_base.number != 0) live_.note_archived(sent_);
   return Ok{};
 }
 
@@ -219,7 +219,7 @@ Status HistoryWriter::check_last_manifest() {
 }
 
 Status HistoryWriter::put_manifest() {
-  history_.slot_changes = term_.slot_changes();
+  history_.slot_changes = live_.slot_changes();
   history_.keep_ms = schedule_.keep_ms.load();
   const VersionId id{history_.name, ++version_};
   Status put = uploader_.put(id.name(), encode_history(id, history_));
@@ -233,14 +233,14 @@ Status HistoryWriter::put_manifest() {
 // ---- bases
 
 bool HistoryWriter::is_base_due() const {
-  if (next_cut_ || !unsent_files_.empty() || bytes_since_base_ == 0) return false;
+  if (next_base_ || !unsent_files_.empty() || bytes_since_base_ == 0) return false;
   return bytes_since_base_ > std::max(base_bytes_, kBaseAfterLeastBytes) ||
          wall_clock_ms() - base_id_.time_ms >= std::min(kDayMs, schedule_.keep_ms.load());
 }
 
 // REQUIRES: the stream stands at the cut.
 void HistoryWriter::begin_base() {
-  aof::LogCut cut = *std::exchange(next_cut_, std::nullopt);
+  aof::LogCut cut = *std::exchange(next_base_, std::nullopt);
   base_ = {known_files(), cut.from, cut.marks, stream_.next.number, 0, base_id_.time_ms};
   std::erase_if(base_.files, [&](const auto& entry) {
     const auto& [name, file] = entry;

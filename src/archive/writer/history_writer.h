@@ -8,7 +8,7 @@
 #include <string>
 
 #include "archive/shard_bucket.h"
-#include "archive/writer/term.h"
+#include "archive/writer/live_history.h"
 #include "archive/writer/uploader.h"
 
 namespace cobnut::archive {
@@ -20,24 +20,24 @@ struct Schedule {
 
 class HistoryWriter {
  public:
-  HistoryWriter(Term& term, Bucket& bucket, Health& health, const Schedule& schedule,
+  HistoryWriter(LiveHistory& live, Bucket& bucket, Health& health, const Schedule& schedule,
                 const Uploader::Pause& pause);
 
   // Returns when the term has ended, and all of it is sent. An error: the rest is given up.
   Status run(const std::string& server);
 
  private:
-  Result<bool> await_first_cut();
+  Result<bool> await_first_base();
   Status begin_history();
   Status send_rounds();
 
-  bool is_manifest_due(const Term::Point& point) const;
-  bool is_stream_due(const Term::State& state) const;
-  Status choose_goal(const Term::State& state);
+  bool is_manifest_due(const LiveHistory::Point& point) const;
+  bool is_stream_due(const LiveHistory::State& state) const;
+  Status choose_next_point(const LiveHistory::State& state);
   Status advance_stream();
   Status await_sync(const aof::LogEnd& end);
   void note_frames(const FileScanner::Frames& frames);
-  Status publish(const Term::Point& point);
+  Status publish(const LiveHistory::Point& point);
   Status check_last_manifest();
   Status put_manifest();
 
@@ -48,7 +48,7 @@ class HistoryWriter {
   ArchivedFiles known_files() const;
 
   FileScanner scanner_;
-  Term& term_;
+  LiveHistory& live_;
   aof::LogTail& tail_;
   ShardBucket bucket_;
   Health& health_;
@@ -61,12 +61,12 @@ class HistoryWriter {
   int64_t saved_ms_ = 0;  // monotonic: the last save_sent_files()
 
   Upload stream_;
-  Term::Point sent_;                 // as the manifest has it
-  std::optional<Term::Point> goal_;  // to which the stream is being sent
-  ArchivedFiles streamed_;           // since the last cut
+  LiveHistory::Point sent_;                       // as the manifest has it
+  std::optional<LiveHistory::Point> next_point_;  // to which the stream is being sent
+  ArchivedFiles streamed_;                        // since the last cut
 
-  bool has_asked_for_cut_ = false;
-  std::optional<aof::LogCut> next_cut_;  // The stream has not reached it yet.
+  bool has_asked_for_base_ = false;
+  std::optional<aof::LogCut> next_base_;  // The stream has not reached it yet.
   Upload base_upload_;
   BaseId base_id_;
   Base base_;

@@ -28,15 +28,15 @@ Status Pruner::check_own_objects() const {
 void Pruner::run() {
   constexpr int64_t kPassesPerKeep = 8, kLeastMs = 1000, kMostMs = 3'600'000;
   constexpr std::chrono::milliseconds kNap{250};
-  ShardBucket bucket(*bucket_, term_.shard());
+  ShardBucket bucket(*bucket_, live_.shard());
   int64_t last_ms = 0, retry_ms = kMostMs;
   for (; !thread_.is_stopping(); thread_.wait_for(kNap)) {
     const int64_t now_ms = wall_clock_ms(), keep_ms = schedule_.keep_ms.load();
     const int64_t pause_ms = std::clamp(keep_ms / kPassesPerKeep, kLeastMs, retry_ms);
-    if (!term_.archived() || std::abs(now_ms - last_ms) < pause_ms) continue;
+    if (!live_.archived() || std::abs(now_ms - last_ms) < pause_ms) continue;
     const Status announced = bucket.announce();
     Result<Pruned> pruned =
-        announced.ok() ? prune(bucket, term_.name(), now_ms, keep_ms) : Error{announced.error()};
+        announced.ok() ? prune(bucket, live_.name(), now_ms, keep_ms) : Error{announced.error()};
     if (thread_.is_stopping()) return;
     last_ms = now_ms;
     if (!pruned.ok()) {
@@ -47,7 +47,7 @@ void Pruner::run() {
     }
     retry_ms = kMostMs;
     health_.recover(Health::kPruning);
-    if (!pruned->rival.empty()) term_.note_rival(pruned->rival);
+    if (!pruned->other_master.empty()) live_.note_other_master(pruned->other_master);
     const MutexLock lock(mutex_);
     own_damage_ = pruned->own_damage;
   }

@@ -12,8 +12,9 @@ namespace cobnut::archive {
 
 class Pruner {
  public:
-  Pruner(std::unique_ptr<Bucket> bucket, Term& term, Health& health, const Schedule& schedule)
-      : bucket_(std::move(bucket)), term_(term), health_(health), schedule_(schedule) {}
+  Pruner(std::unique_ptr<Bucket> bucket, LiveHistory& live, Health& health,
+         const Schedule& schedule)
+      : bucket_(std::move(bucket)), live_(live), health_(health), schedule_(schedule) {}
   ~Pruner();
   Pruner(const Pruner&) = delete;
   Pruner& operator=(const Pruner&) = delete;
@@ -25,7 +26,7 @@ class Pruner {
   void run();
 
   const std::unique_ptr<Bucket> bucket_;
-  Term& term_;
+  LiveHistory& live_;
   Health& health_;
   const Schedule& schedule_;
   mutable Mutex mutex_;

@@ -128,7 +128,7 @@ Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int
   for (const auto& [name, other] : catalog->histories) {
     if (name != own && other.is_restorable() && other.since_ms >= mine.changed_ms &&
         !mine.descends_from(other))
-      checked->rival = other.server;
+      checked->other_master = other.server;
   }
 
   PrunePlan plan{bucket, *catalog, own, now_ms, keep_ms};

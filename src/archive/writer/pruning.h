@@ -13,7 +13,7 @@ struct Pruned {
   // Why the newest point of the caller's own history cannot be restored. Then nothing was deleted.
   std::string own_damage;
   // The server of a later history, which a restore might take for the successor of the caller.
-  std::string rival;
+  std::string other_master;
 };
 
 // REQUIRES: the history `own` has had a complete base.

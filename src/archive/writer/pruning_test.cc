@@ -51,8 +51,8 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     archive.publish(copy);
     prune_at(copy, 1100, 1);
     CHECK(has(BaseId{first.name, 1, 100}));
-    CHECK(prune(archive, first.name, 1100, 1000)->rival == "drill:6379");
-    CHECK(prune(archive, copy.name, 1100, 1000)->rival.empty());
+    CHECK(prune(archive, first.name, 1100, 1000)->other_master == "drill:6379");
+    CHECK(prune(archive, copy.name, 1100, 1000)->other_master.empty());
   }
   SUBCASE("a history that begins during the pass keeps its pieces") {
     std::optional<History> late;

@@ -28,7 +28,7 @@ namespace cobnut::archive {
 // Whether this server is a master that may serve keys.
 bool leads(const Server& server);
 
-class Term {
+class LiveHistory {
  public:
   // The log had all that was acknowledged at `time`.
   struct Point {
@@ -41,7 +41,7 @@ class Term {
     EndReason end_reason = EndReason::kOpen;
   };
 
-  Term(Server& server, aof::AofManager& log);
+  LiveHistory(Server& server, aof::AofManager& log);
 
   // Adds its name to the lineage in the data, and asks for the first cut (L4). REQUIRES: all shards
   // are held.
@@ -54,13 +54,13 @@ class Term {
   std::vector<std::string> ancestors() const;  // REQUIRES: there was a cut
   std::vector<SlotChange> slot_changes() const;
   aof::LogTail& tail() { return *tail_; }
-  void ask_for_cut();
+  void ask_for_base();
   void ask_for_rewrite();
   bool is_synced(const aof::LogEnd& end);  // If not, it asks for a sync.
 
   // Another master uses the archive. This one must show that it still leads, even if idle (L5).
-  void note_rival(const std::string& server);
-  bool take_rival() { return has_rival_.exchange(false); }
+  void note_other_master(const std::string& server);
+  bool take_other_master() { return has_other_master_.exchange(false); }
 
   void note_archived(const Point& point);
   std::optional<Point> archived() const;  // the newest restorable point
@@ -74,7 +74,7 @@ class Term {
   const uint64_t role_epoch_;
   const std::string name_, shard_;
   const std::shared_ptr<aof::LogTail> tail_ = std::make_shared<aof::LogTail>();
-  std::atomic<bool> has_rival_{false};
+  std::atomic<bool> has_other_master_{false};
 
   mutable Mutex mutex_;
   std::vector<std::string> ancestors_ GUARDED_BY(mutex_);

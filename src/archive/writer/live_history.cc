@@ -1,4 +1,4 @@
-#include "archive/writer/term.h"
+#include "archive/writer/live_history.h"
 
 #include "base/log.h"
 #include "base/quoting.h"
@@ -51,14 +51,14 @@ bool leads(const Server& server) {
   return !bus.is_down.load() && (!view->myself().slots.empty() || !view->open_slots.empty());
 }
 
-Term::Term(Server& server, aof::AofManager& log)
+LiveHistory::LiveHistory(Server& server, aof::AofManager& log)
     : server_(server),
       log_(log),
       role_epoch_(server.replication.role_epoch.load()),
       name_(new_history_name(wall_clock_ms())),
       shard_(shard_of(server)) {}
 
-void Term::begin(aof::ChangeFeed& feed) {
+void LiveHistory::begin(aof::ChangeFeed& feed) {
   if (server_.lifecycle.phase() > Phase::kServing) return end(EndReason::kStopped);
   if (server_.replication.is_replica.load()) return end(EndReason::kDemoted);
   if (!server_.aof.on.load() || update().end_reason != EndReason::kOpen)
@@ -71,16 +71,16 @@ void Term::begin(aof::ChangeFeed& feed) {
   feed.write_group_record(kLineageRecord, lineage);
   const MutexLock lock(mutex_);
   ancestors_ = std::move(names);
-  ask_for_cut();
+  ask_for_base();
 }
 
-Term::State Term::update() {
+LiveHistory::State LiveHistory::update() {
   const MutexLock lock(mutex_);
   advance();
   return state_;
 }
 
-void Term::end(EndReason end_reason) {
+void LiveHistory::end(EndReason end_reason) {
   const MutexLock lock(mutex_);
   advance();
   if (state_.end_reason == EndReason::kOpen) state_.end_reason = end_reason;
@@ -89,7 +89,7 @@ void Term::end(EndReason end_reason) {
 
 // The role is read last, so that `now` can have nothing of a later one. Under load the newest point
 // is never acknowledged yet, but that of the call before is.
-void Term::advance() {
+void LiveHistory::advance() {
   if (state_.end_reason != EndReason::kOpen) return;
   const Timestamp time = timestamp_now(monotonic_clock_ms());
   Point now{tail_->written(), time, slots_of(server_)};
@@ -112,47 +112,47 @@ void Term::advance() {
   waiting_ = std::move(now);
 }
 
-std::vector<std::string> Term::ancestors() const {
+std::vector<std::string> LiveHistory::ancestors() const {
   const MutexLock lock(mutex_);
   return ancestors_;
 }
 
-std::vector<SlotChange> Term::slot_changes() const {
+std::vector<SlotChange> LiveHistory::slot_changes() const {
   const MutexLock lock(mutex_);
   return slot_changes_;
 }
 
-void Term::ask_for_cut() { log_.cut(tail_); }
+void LiveHistory::ask_for_base() { log_.cut(tail_); }
 
-void Term::ask_for_rewrite() {
+void LiveHistory::ask_for_rewrite() {
   if (server_.aof.on.load()) log_.begin_compaction();
 }
 
-bool Term::is_synced(const aof::LogEnd& end) {
+bool LiveHistory::is_synced(const aof::LogEnd& end) {
   if (server_.aof.durable.load() >= end.position) return true;
   log_.sync_soon();
   return false;
 }
 
-void Term::note_rival(const std::string& server) {
+void LiveHistory::note_other_master(const std::string& server) {
   if (!server_.leads(monotonic_clock_ms()) || update().end_reason != EndReason::kOpen) return;
   log::warning("archive",
                "the server %s has also written to archive-url, so a restore may ask for --history",
                printable(server).c_str());
-  has_rival_.store(true);
+  has_other_master_.store(true);
 }
 
-void Term::note_archived(const Point& point) {
+void LiveHistory::note_archived(const Point& point) {
   const MutexLock lock(mutex_);
   archived_ = point;
 }
 
-std::optional<Term::Point> Term::archived() const {
+std::optional<LiveHistory::Point> LiveHistory::archived() const {
   const MutexLock lock(mutex_);
   return archived_;
 }
 
-bool Term::has_archived_all() const {
+bool LiveHistory::has_archived_all() const {
   const std::optional<Point> point = archived();
   return point && point->end.changed >= tail_->written().changed && !tail_->is_broken() &&
          point->slots == slots_of(server_);
