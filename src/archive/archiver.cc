@@ -29,11 +29,11 @@ uint64_t seconds_up(int64_t ms) {
 
 // Empty: the archive has all of this term, which has ended.
 std::string cause_of_gap(LiveHistory& live, const Status& written) {
-  const LiveHistory::State state = live.update();
+  const Progress progress = live.update();
   if (!written.ok()) return written.error();
-  if (state.end_reason == EndReason::kBroken)
+  if (progress.end_reason == EndReason::kBroken)
     return "the AOF is interrupted, or the clock was set back";
-  const bool is_unsent = !live.archived() && state.acknowledged.end.offset.file != 0;
+  const bool is_unsent = !live.archived() && progress.acknowledged.end.offset.file != 0;
   return is_unsent ? "this master has stepped down before its first base" : "";
 }
 
@@ -70,7 +70,7 @@ void Archiver::tick() {
   if (!current) return begin_history_if_due();
   current->update();
   current->tail().keep_reserve(options.min_free_disk);
-  if (const std::optional<LiveHistory::Point> archived = current->archived())
+  if (const std::optional<Point> archived = current->archived())
     complete_ms_.store(std::max(complete_ms_.load(), archived->time.clock_ms));
 }
 
@@ -179,7 +179,8 @@ Status Archiver::write_history(LiveHistory& live) {
     const Status held = live.tail().check_held();
     return held.ok() ? pruner.check_own_objects() : held;
   };
-  return HistoryWriter(live, *bucket_, health_, schedule_, pause).run(address_of(options_));
+  HistoryWriter writer(live, address_of(options_), *bucket_, health_, schedule_, pause);
+  return writer.run();
 }
 
 }  // namespace cobnut::archive

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "archive/writer/history_writer.h"
+#include "archive/writer/live_history.h"
 #include "base/worker.h"
 #include "config/options.h"
 #include "server_state/archive.h"

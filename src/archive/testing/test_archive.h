@@ -11,6 +11,7 @@ namespace cobnut::archive::testing {
 
 struct TestArchive final : Bucket {
   Status put(const std::string& name, Bytes content) override {
+    if (before_put) RETURN_IF_ERROR(before_put(name, content));
     objects[name] = content;
     return Ok{};
   }
@@ -68,6 +69,7 @@ struct TestArchive final : Bucket {
 
   std::map<std::string, std::string> objects;
   std::function<void(const std::string& directory)> before_list;
+  std::function<Status(const std::string& name, Bytes content)> before_put;  // It may fail the put.
   size_t removals_left = SIZE_MAX;
 };
 

@@ -1,300 +1,446 @@
 #include "archive/writer/history_writer.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "archive/format/manifest_text.h"
 #include "archive/writer/inheritance.h"
+#include "base/assert.h"
 #include "base/log.h"
 #include "config/durations.h"
 
 namespace cobnut::archive {
 namespace {
 
-constexpr int64_t kRoundMs = 100, kSoonMs = 5;
+constexpr int64_t kIdleRoundMs = 100;
+constexpr int64_t kSyncPollMs = 5;
 constexpr int64_t kClockBackMostMs = 1000;
 constexpr int64_t kSaveSentEveryMs = 10'000;
 constexpr uint64_t kBaseAfterLeastBytes = 1 << 20;
-// A quiet server fills a file with thousands of pieces. A base sends such a file again, whole, so
-// that a restore needs few requests.
 constexpr uint64_t kSmallPiecesMax = 64;
+
+// A quiet server fills a file with thousands of small pieces. A base sends such a file again,
+// whole, so that a restore needs few requests.
+bool has_too_many_pieces(const ArchivedFile& file) {
+  return file.pieces() > kSmallPiecesMax + file.end / Piece::kBytesMax;
+}
 
 }  // namespace
 
-HistoryWriter::HistoryWriter(LiveHistory& live, Bucket& bucket, Health& health,
-                             const Schedule& schedule, const Uploader::Pause& pause)
-    : live_(live),
-      tail_(live.tail()),
-      bucket_(bucket, live.shard()),
+HistoryWriter::HistoryWriter(HistorySource& source, const std::string& server, Bucket& bucket,
+                             Health& health, const Schedule& schedule, const Uploader::Pause& pause)
+    : source_(source),
+      tail_(source.tail()),
+      bucket_(bucket, source.shard()),
       health_(health),
       schedule_(schedule),
       pause_(pause),
       uploader_(bucket_, health, pause) {
-  history_.name = base_id_.history = live.name();
-  stream_.next = {{live.name(), Series::Kind::kStream}, 1};
-  base_upload_.next = {{live.name(), Series::Kind::kBase}, 1};
-}
-
-Status HistoryWriter::run(const std::string& server) {
+  history_.name = source.name();
   history_.server = server;
-  Result<bool> has_first_base = await_first_base();
-  RETURN_IF_ERROR(has_first_base);
-  if (!*has_first_base) return Ok{};
-  RETURN_IF_ERROR(begin_history());
-  Status sent = send_rounds();
-  save_sent_files(tail_.directory(), known_files());
-  if (scanner_.has_found_damage()) live_.ask_for_rewrite();
-  return sent;
+  base_id_.history = source.name();
+  stream_.next = {{source.name(), Series::Kind::kStream}, 1};
+  base_upload_.next = {{source.name(), Series::Kind::kBase}, 1};
 }
 
-// False: the term has ended before anything of it was acknowledged.
-Result<bool> HistoryWriter::await_first_base() {
-  for (int64_t pause_ms = 1;; pause_ms = std::min(2 * pause_ms, kRoundMs)) {
-    const LiveHistory::State state = live_.update();
-    if (std::optional<Result<aof::LogCut>> cut = tail_.take_cut()) {
-      if (cut->ok()) next_base_ = std::move(**cut);
-      if (!cut->ok()) live_.ask_for_base();
-    }
-    if (next_base_ && state.acknowledged.end.offset >= next_base_->end.offset) {
-      sent_ = {next_base_->end, {0, next_base_->time_ms}, state.acknowledged.slots};
-      return true;
-    }
-    if (state.end_reason != EndReason::kOpen) return false;
-    RETURN_IF_ERROR(pause_(pause_ms));
-  }
-}
+// ---- the history
 
-// The manifest comes before any listing, since it makes the directory of a new archive.
-Status HistoryWriter::begin_history() {
-  history_.ancestors = live_.ancestors();
-  history_.since_ms = history_.changed_ms = history_.until_ms = next_base_->time_ms;
-  history_.end = next_base_->end.offset;
-  Status done = await_sync(next_base_->end);
-  if (done.ok()) done = uploader_.retry([this] { return bucket_.announce(); });
-  if (done.ok()) done = put_manifest();
-  RETURN_IF_ERROR(done);
-
-  Result<Catalog> catalog = uploader_.read<Catalog>();
-  RETURN_IF_ERROR(catalog);
-  find_parent(history_, *catalog, *next_base_, tail_);
-  base_.files = load_sent_files(tail_.directory());
-  Result<ListedPieces> listed =
-      base_.files.empty() ? ListedPieces() : uploader_.read<ListedPieces>();
-  RETURN_IF_ERROR(listed);
-  std::erase_if(base_.files, [&](const auto& file) {
-    return listed->all.first_missing(file.second).has_value();
-  });
-  begin_base();
-  return put_manifest();
-}
-
-Status HistoryWriter::send_rounds() {
-  for (int64_t latest_ms = 0;;) {
-    // A restore stops at the first frame that is too late, so it would miss all after such a step.
-    const int64_t now_ms = wall_clock_ms();
-    latest_ms = std::max({latest_ms, now_ms, history_.changed_ms});
-    if (now_ms < latest_ms - kClockBackMostMs) live_.end(EndReason::kBroken);
-    const LiveHistory::State state = live_.update();
-    const bool is_open = state.end_reason == EndReason::kOpen,
-               has_base = history_.newest_base.number != 0;
-    if (!is_open && !has_base && state.end_reason != EndReason::kStopped) return Ok{};
-    if (!is_open && has_base && history_.end == state.acknowledged.end.offset) {
-      history_.end_reason = state.end_reason;
-      return publish(state.acknowledged);
-    }
-    Status done = next_point_ ? Ok{} : choose_next_point(state);
-    if (done.ok() && next_point_) done = advance_stream();
-    if (done.ok() && !unsent_files_.empty() && (is_open || !has_base)) done = advance_base();
-    const bool has_work = next_point_ || !unsent_files_.empty() || !is_open;
-    if (!has_work) scanner_.close();
-    if (done.ok() && live_.has_archived_all() && live_.take_other_master()) {
-      history_.changed_ms = std::max(history_.changed_ms, now_ms);
-      done = publish(sent_);
-    }
-    if (done.ok()) done = pause_(has_work ? 0 : kRoundMs);
-    RETURN_IF_ERROR(done);
-  }
-}
-
-// ---- the stream
-
-bool HistoryWriter::is_manifest_due(const LiveHistory::Point& point) const {
-  const int64_t last_ms = sent_.time.clock_ms;
-  const bool is_time =
-      last_ms == 0 || monotonic_clock_ms() - last_ms >= schedule_.interval_ms.load();
-  return (is_time && point.end.changed > sent_.end.changed) || point.slots != sent_.slots;
-}
-
-// A complete file goes at once, so that little is left when the interval is over.
-bool HistoryWriter::is_stream_due(const LiveHistory::State& state) const {
-  const LiveHistory::Point& now = state.acknowledged;
-  if (state.end_reason != EndReason::kOpen) return now.end.offset != history_.end;
-  return is_manifest_due(now) || now.end.offset.file > history_.end.file;
-}
-
-// The stream stops at each cut, so that a piece ends there. A cut that has not come yet lies after
-// `state`.
-Status HistoryWriter::choose_next_point(const LiveHistory::State& state) {
-  if (std::optional<Result<aof::LogCut>> cut = tail_.take_cut()) {
-    has_asked_for_base_ = false;
-    if (cut->ok()) next_base_ = std::move(**cut);
-  }
-  if (next_base_ && next_base_->end.offset <= state.acknowledged.end.offset) {
-    next_point_ = {next_base_->end, {sent_.time.clock_ms, next_base_->time_ms}, sent_.slots};
-  } else if (is_stream_due(state)) {
-    next_point_ = state.acknowledged;
-  }
-  if (is_base_due() && !std::exchange(has_asked_for_base_, true)) live_.ask_for_base();
-  return next_point_ ? await_sync(next_point_->end) : Ok{};
-}
-
-Status HistoryWriter::await_sync(const aof::LogEnd& end) {
-  while (!live_.is_synced(end)) {
-    RETURN_IF_ERROR(pause_(kSoonMs));
+Status HistoryWriter::run() {
+  while (phase_ != Phase::kEnded) {
+    RETURN_IF_ERROR(step());
   }
   return Ok{};
 }
 
+Status HistoryWriter::step() {
+  ASSERT(phase_ != Phase::kEnded);  // Nothing follows an error, so a history has no holes (L9).
+  Status worked = work_in_phase();
+  if (!worked.ok()) become_ended();
+  return worked;
+}
+
+Status HistoryWriter::work_in_phase() {
+  if (phase_ == Phase::kStarting) return await_first_base();
+  if (phase_ == Phase::kOpening) return open_history();
+  return run_round();
+}
+
+Status HistoryWriter::await_first_base() {
+  const Progress progress = source_.update();
+  receive_base();
+  if (base_phase_ == BasePhase::kIdle) request_base();  // The log has refused the last request.
+  const Point& acknowledged = progress.acknowledged;
+  if (base_phase_ == BasePhase::kAwaitingStream &&
+      next_base_.end.offset <= acknowledged.end.offset) {
+    published_ = {.end = next_base_.end,
+                  .time = {.clock_ms = 0, .unix_ms = next_base_.time_ms},
+                  .slots = acknowledged.slots};
+    become(Phase::kOpening);
+    return Ok{};
+  }
+  if (progress.has_ended()) {
+    become_ended();
+    return Ok{};
+  }
+  RETURN_IF_ERROR(pause_(start_pause_ms_));
+  start_pause_ms_ = std::min(2 * start_pause_ms_, kIdleRoundMs);
+  return Ok{};
+}
+
+// The first manifest comes before any listing, because it creates the directory of a new archive.
+// The second one adds the parent.
+Status HistoryWriter::open_history() {
+  history_.ancestors = source_.ancestors();
+  history_.since_ms = next_base_.time_ms;
+  history_.changed_ms = next_base_.time_ms;
+  history_.until_ms = next_base_.time_ms;
+  history_.end = next_base_.end.offset;
+  RETURN_IF_ERROR(await_sync(next_base_.end));
+  RETURN_IF_ERROR(uploader_.retry([this] { return bucket_.announce(); }));
+  RETURN_IF_ERROR(put_manifest());
+  RETURN_IF_ERROR(inherit());
+  begin_base();
+  RETURN_IF_ERROR(put_manifest());
+  become(Phase::kFirstBase);
+  return Ok{};
+}
+
+// Finds the parent, and the files that earlier histories have sent and the bucket still holds.
+Status HistoryWriter::inherit() {
+  Result<Catalog> catalog = uploader_.read<Catalog>();
+  RETURN_IF_ERROR(catalog);
+  find_parent(history_, *catalog, next_base_, tail_);
+
+  base_.files = load_sent_files(tail_.directory());
+  if (base_.files.empty()) return Ok{};
+  Result<ListedPieces> listed = uploader_.read<ListedPieces>();
+  RETURN_IF_ERROR(listed);
+  std::erase_if(base_.files, [&](const auto& file) {
+    return listed->all.first_missing(file.second).has_value();
+  });
+  return Ok{};
+}
+
+Status HistoryWriter::run_round() {
+  const int64_t now_ms = wall_clock_ms();
+  end_if_clock_went_back(now_ms);
+  const Progress progress = source_.update();
+  if (progress.has_ended() && phase_ == Phase::kRestorable) become(Phase::kDraining);
+
+  // A shutdown leaves time to complete the first base. Any other end gives that base up.
+  if (phase_ == Phase::kFirstBase && progress.has_ended() &&
+      progress.end_reason != EndReason::kStopped) {
+    become_ended();
+    return Ok{};
+  }
+  if (phase_ == Phase::kDraining && history_.end == progress.acknowledged.end.offset) {
+    history_.end_reason = progress.end_reason;
+    RETURN_IF_ERROR(publish(progress.acknowledged));
+    become_ended();
+    return Ok{};
+  }
+
+  RETURN_IF_ERROR(send_pieces(progress));
+  const bool has_work = stream_phase_ == StreamPhase::kSending ||
+                        base_phase_ == BasePhase::kSending || progress.has_ended();
+  if (!has_work) scanner_.close();
+  RETURN_IF_ERROR(answer_other_master(now_ms));
+  return pause_(has_work ? 0 : kIdleRoundMs);
+}
+
+Status HistoryWriter::send_pieces(const Progress& progress) {
+  // A pruner would take pieces for garbage if their history had no manifest (L3).
+  ASSERT_OP(version_, >, 0U);
+  if (stream_phase_ == StreamPhase::kIdle) RETURN_IF_ERROR(choose_next_point(progress));
+  if (stream_phase_ == StreamPhase::kSending) RETURN_IF_ERROR(advance_stream());
+  if (base_phase_ == BasePhase::kSending && phase_ != Phase::kDraining) return advance_base();
+  return Ok{};
+}
+
+// A restore stops at the first frame that is later than the wanted time. So it would miss the
+// frames that follow a step back of the clock, and these must go into a new history.
+void HistoryWriter::end_if_clock_went_back(int64_t now_ms) {
+  latest_ms_ = std::max({latest_ms_, now_ms, history_.changed_ms});
+  if (now_ms < latest_ms_ - kClockBackMostMs) source_.end(EndReason::kBroken);
+}
+
+// An idle master claims a change when it learns of another master's later history. Otherwise that
+// history would pass for its successor (L5).
+Status HistoryWriter::answer_other_master(int64_t now_ms) {
+  if (!source_.has_archived_all()) return Ok{};
+  if (!source_.take_other_master()) return Ok{};
+  history_.changed_ms = std::max(history_.changed_ms, now_ms);
+  return publish(published_);
+}
+
+// The phases follow each other in the order of their declaration. Only become_ended() skips any.
+void HistoryWriter::become(Phase next) {
+  ASSERT_EQ(static_cast<int>(next), static_cast<int>(phase_) + 1);
+  phase_ = next;
+}
+
+// After a round has run, the next history can reuse the pieces, and needs any damage repaired.
+void HistoryWriter::become_ended() {
+  const bool has_run_rounds = phase_ != Phase::kStarting && phase_ != Phase::kOpening;
+  phase_ = Phase::kEnded;
+  if (!has_run_rounds) return;
+  save_sent_files(tail_.directory(), known_files());
+  if (scanner_.has_found_damage()) source_.ask_for_rewrite();
+}
+
+// ---- the stream
+
+// A complete file goes at once, so that little is left to send when archive-interval is over.
+bool HistoryWriter::is_stream_due(const Progress& progress) const {
+  const Point& now = progress.acknowledged;
+  if (progress.has_ended()) return now.end.offset != history_.end;
+  return is_manifest_due(now) || now.end.offset.file > history_.end.file;
+}
+
+// The stream stops at the end of each base, so that a piece ends there. It cannot pass a base that
+// the log has not listed yet: such a base ends after `progress`, which the caller has read before.
+Status HistoryWriter::choose_next_point(const Progress& progress) {
+  receive_base();
+  if (base_phase_ == BasePhase::kAwaitingStream &&
+      next_base_.end.offset <= progress.acknowledged.end.offset) {
+    next_point_ = {.end = next_base_.end,
+                   .time = {.clock_ms = published_.time.clock_ms, .unix_ms = next_base_.time_ms},
+                   .slots = published_.slots};
+    stream_phase_ = StreamPhase::kSending;
+  } else if (is_stream_due(progress)) {
+    next_point_ = progress.acknowledged;
+    stream_phase_ = StreamPhase::kSending;
+  }
+  if (base_phase_ == BasePhase::kIdle && is_base_due()) request_base();
+  if (stream_phase_ == StreamPhase::kIdle) return Ok{};
+  return await_sync(next_point_.end);
+}
+
+Status HistoryWriter::await_sync(const aof::LogEnd& end) {
+  while (!source_.is_synced(end)) {
+    RETURN_IF_ERROR(pause_(kSyncPollMs));
+  }
+  return Ok{};
+}
+
+// Sends at most one piece of the file at which the stream stands.
 Status HistoryWriter::advance_stream() {
   aof::LogOffset& at = history_.end;
-  const aof::LogOffset to = next_point_->end.offset;
+  const aof::LogOffset to = next_point_.end.offset;
   const aof::FileName name{.number = at.file};
-  RETURN_IF_ERROR(scanner_.open(tail_, name, at.file == to.file ? to.byte : UINT64_MAX));
+  const bool is_last_file = at.file == to.file;
+  RETURN_IF_ERROR(scanner_.open(tail_, name, is_last_file ? to.byte : UINT64_MAX));
   const aof::FileHeader& header = scanner_.header();
   if (at.byte == 0 && (header.flags & aof::FileHeader::kAfterFailedSync) != 0)
     return Error{"the disk of the AOF has failed"};
   history_.end_salt = header.salt;
+
   if (at.byte < scanner_.size()) {
-    const auto file = streamed_.try_emplace(name, ArchivedFile{0, at.byte, at.byte, {}}).first;
-    Result<bool> has_frames = uploader_.send_piece(scanner_, stream_, file->second);
-    RETURN_IF_ERROR(has_frames);
-    if (*has_frames) note_frames(stream_.frames);
+    RETURN_IF_ERROR(send_stream_piece(name));
+    // Later bytes of the file may be neither synced nor acknowledged (L1).
+    if (is_last_file) ASSERT_OP(at.byte, <=, to.byte);
   }
   if (at.file < to.file && at.byte >= scanner_.size()) {
     at = {at.file + 1, 0};
     tail_.release_stream_before(at.file);
   }
   if (at != to) return Ok{};
-  if (next_base_ && next_base_->end.offset == at) begin_base();
-  const LiveHistory::Point reached = *std::exchange(next_point_, std::nullopt);
-  return is_manifest_due(reached) ? publish(reached) : Ok{};
+  return reach_next_point();
 }
 
+Status HistoryWriter::send_stream_piece(aof::FileName name) {
+  const uint64_t offset = history_.end.byte;
+  if (!streamed_.contains(name)) streamed_[name] = {.begin = offset, .end = offset};
+  ArchivedFile& file = streamed_[name];
+  ASSERT_EQ(file.end, offset);  // Each piece continues the one before, without a hole (L9).
+  Result<bool> has_completed_frames = uploader_.send_piece(scanner_, stream_, file);
+  RETURN_IF_ERROR(has_completed_frames);
+  if (*has_completed_frames) note_frames(stream_.frames);
+  return Ok{};
+}
+
+// Adds frames that the stream has sent to what the next manifest says.
 void HistoryWriter::note_frames(const FileScanner::Frames& frames) {
-  bytes_since_base_ += frames.end - std::exchange(history_.end.byte, frames.end);
+  bytes_since_base_ += frames.end - history_.end.byte;
+  history_.end.byte = frames.end;
   history_.stream_pieces = stream_.next.number - 1;
   history_.changed_ms = std::max(history_.changed_ms, frames.changed_ms);
   std::vector<Flush>& flushes = history_.flushes;
-  for (const Flush& flush : frames.flushes) flushes.emplace_back(flush).base = base_id_.number;
+  for (Flush flush : frames.flushes) {
+    flush.base = base_id_.number;
+    flushes.push_back(flush);
+  }
   if (flushes.size() > History::kFlushesMax)
     flushes.erase(flushes.begin(), flushes.end() - History::kFlushesMax);
 }
 
-// REQUIRES: the stream is sent up to `point`.
-Status HistoryWriter::publish(const LiveHistory::Point& point) {
+Status HistoryWriter::reach_next_point() {
+  stream_phase_ = StreamPhase::kIdle;
+  if (base_phase_ == BasePhase::kAwaitingStream && next_base_.end.offset == history_.end)
+    begin_base();
+  if (!is_manifest_due(next_point_)) return Ok{};
+  return publish(next_point_);
+}
+
+// ---- manifests
+
+// A change of keys waits for archive-interval, except for the first. A change of slots never waits.
+bool HistoryWriter::is_manifest_due(const Point& point) const {
+  if (point.slots != published_.slots) return true;
+  if (point.end.changed <= published_.end.changed) return false;
+  const int64_t last_ms = published_.time.clock_ms;
+  return last_ms == 0 || monotonic_clock_ms() - last_ms >= schedule_.interval_ms.load();
+}
+
+// Writes a manifest that covers `point`.
+Status HistoryWriter::publish(const Point& point) {
+  ASSERT(point.end.offset <= history_.end);  // The pieces precede the manifest (L3).
   history_.until_ms =
       std::max({history_.until_ms, history_.changed_ms, base_id_.time_ms, point.time.unix_ms});
-  sent_ = point;
+  published_ = point;
   RETURN_IF_ERROR(check_last_manifest());
   RETURN_IF_ERROR(put_manifest());
   if (const int64_t now_ms = monotonic_clock_ms(); now_ms - saved_ms_ >= kSaveSentEveryMs) {
     saved_ms_ = now_ms;
     save_sent_files(tail_.directory(), known_files());
   }
-  if (history_.newest_base.number != 0) live_.note_archived(sent_);
+  if (phase_ != Phase::kFirstBase) source_.note_archived(published_);
   return Ok{};
 }
 
-// The archive may have been emptied, or its volume may have been unmounted.
+// Fails if the last manifest is gone. Then somebody has emptied the archive or unmounted its
+// volume, and a new manifest would count pieces that are gone too.
 Status HistoryWriter::check_last_manifest() {
   const std::string name = VersionId{history_.name, version_}.name();
   bool exists = false;
-  Status read = uploader_.retry([&]() -> Status {
+  const Status read = uploader_.retry([&]() -> Status {
     auto object = bucket_.get(name);
     RETURN_IF_ERROR(object);
     exists = object->has_value();
     return Ok{};
   });
-  return !read.ok() || exists ? read : missing(name);
+  RETURN_IF_ERROR(read);
+  if (!exists) return missing(name);
+  return Ok{};
 }
 
+// Each manifest gets a new name, because a name never changes its content (L2).
 Status HistoryWriter::put_manifest() {
-  history_.slot_changes = live_.slot_changes();
+  history_.slot_changes = source_.slot_changes();
   history_.keep_ms = schedule_.keep_ms.load();
-  const VersionId id{history_.name, ++version_};
-  Status put = uploader_.put(id.name(), encode_history(id, history_));
-  if (put.ok() && version_ > History::kVersionsKept) {  // The pruner repeats it after a failure.
+  version_++;
+  const VersionId id{history_.name, version_};
+  RETURN_IF_ERROR(uploader_.put(id.name(), encode_history(id, history_)));
+  if (version_ > History::kVersionsKept) {
     const VersionId old{history_.name, version_ - History::kVersionsKept};
-    static_cast<void>(bucket_.remove(old.name()));
+    static_cast<void>(bucket_.remove(old.name()));  // If this fails, the pruner removes it later.
   }
-  return put;
+  return Ok{};
 }
 
 // ---- bases
 
+// A base is due when the stream has outgrown the last one, so that a restore replays little. It is
+// also due after a day or archive-keep, so that the pruner can delete old pieces.
 bool HistoryWriter::is_base_due() const {
-  if (next_base_ || !unsent_files_.empty() || bytes_since_base_ == 0) return false;
-  return bytes_since_base_ > std::max(base_bytes_, kBaseAfterLeastBytes) ||
-         wall_clock_ms() - base_id_.time_ms >= std::min(kDayMs, schedule_.keep_ms.load());
+  if (bytes_since_base_ == 0) return false;
+  if (bytes_since_base_ > std::max(base_bytes_, kBaseAfterLeastBytes)) return true;
+  return wall_clock_ms() - base_id_.time_ms >= std::min(kDayMs, schedule_.keep_ms.load());
 }
 
-// REQUIRES: the stream stands at the cut.
+void HistoryWriter::request_base() {
+  ASSERT(base_phase_ == BasePhase::kIdle);
+  base_phase_ = BasePhase::kRequested;
+  source_.ask_for_base();
+}
+
+// Takes the log's answer to the request for a base, if that answer has come.
+void HistoryWriter::receive_base() {
+  if (base_phase_ != BasePhase::kRequested) return;
+  std::optional<Result<aof::LogCut>> answer = tail_.take_cut();
+  if (!answer) return;
+  if (answer->ok()) {
+    next_base_ = std::move(answer->value());
+    base_phase_ = BasePhase::kAwaitingStream;
+  } else {
+    base_phase_ = BasePhase::kIdle;
+  }
+}
+
+// The new base reuses the pieces of the last base and of the stream, and no others (L6).
 void HistoryWriter::begin_base() {
-  aof::LogCut cut = *std::exchange(next_base_, std::nullopt);
-  base_ = {known_files(), cut.from, cut.marks, stream_.next.number, 0, base_id_.time_ms};
-  std::erase_if(base_.files, [&](const auto& entry) {
-    const auto& [name, file] = entry;
-    return !cut.files.contains(name) ||
-           file.pieces() > kSmallPiecesMax + file.end / Piece::kBytesMax;
+  ASSERT(base_phase_ == BasePhase::kAwaitingStream);
+  // A restore continues the base with the next piece of the stream, without a hole (L9).
+  ASSERT(history_.end == next_base_.end.offset);
+  base_ = {.files = known_files(),
+           .from = next_base_.from,
+           .marks = next_base_.marks,
+           .next_stream_piece = stream_.next.number,
+           .next_base_piece = 0,  // finish_base() sets it.
+           .previous_ms = base_id_.time_ms};
+  std::erase_if(base_.files, [&](const auto& file) {
+    return !next_base_.files.contains(file.first) || has_too_many_pieces(file.second);
   });
-  streamed_.clear();
   base_id_.number++;
-  base_id_.time_ms = std::max({cut.time_ms, history_.changed_ms, base_id_.time_ms});
-  base_bytes_ = bytes_since_base_ = 0;
-  for (const auto& [name, bytes] : cut.files) base_bytes_ += bytes;
-  unsent_files_ = std::move(cut.files);
+  base_id_.time_ms = std::max({next_base_.time_ms, history_.changed_ms, base_id_.time_ms});
+
+  streamed_.clear();
+  bytes_since_base_ = 0;
+  unsent_files_ = std::exchange(next_base_.files, {});
+  base_bytes_ = 0;
+  for (const auto& [name, bytes] : unsent_files_) base_bytes_ += bytes;
+  base_phase_ = BasePhase::kSending;
 }
 
-// It passes the files that the archive has, and sends one piece.
+// Skips the files that the archive has, and sends one piece of the first that it lacks.
 Status HistoryWriter::advance_base() {
-  for (; !unsent_files_.empty(); unsent_files_.erase(unsent_files_.begin())) {
+  while (!unsent_files_.empty()) {
     const auto [name, bytes] = *unsent_files_.begin();
     RETURN_IF_ERROR(scanner_.open(tail_, name, bytes));
     ArchivedFile& file = base_.files[name];
-    if (file.salt != scanner_.header().salt || file.end > bytes) file = {};
+    const bool is_other_file = file.salt != scanner_.header().salt || file.end > bytes;
+    if (is_other_file) file = {};
     if (file.end < bytes) {
-      const Result<bool> sent = uploader_.send_piece(scanner_, base_upload_, file);
-      return sent.ok() ? Status(Ok{}) : Error{sent.error()};
+      RETURN_IF_ERROR(uploader_.send_piece(scanner_, base_upload_, file));
+      return Ok{};
     }
     if (name == aof::FileName{.number = history_.end.file}) history_.end_salt = file.salt;
     tail_.release_from_cut(name);
+    unsent_files_.erase(name);
   }
   return finish_base();
 }
 
 Status HistoryWriter::finish_base() {
+  ASSERT(unsent_files_.empty());  // The pieces precede the base that lists them (L3).
   base_.next_base_piece = base_upload_.next.number;
   const std::string name = base_id_.name();
   RETURN_IF_ERROR(uploader_.put(name, encode_base(name, base_)));
   history_.newest_base = base_id_;
-  saved_ms_ = monotonic_clock_ms() - kSaveSentEveryMs;
-  RETURN_IF_ERROR(publish(sent_));
+  base_phase_ = BasePhase::kIdle;
+  const bool is_first = phase_ == Phase::kFirstBase;
+  if (is_first) become(Phase::kRestorable);
+
+  saved_ms_ = monotonic_clock_ms() - kSaveSentEveryMs;  // So publish() saves the list of files.
+  RETURN_IF_ERROR(publish(published_));
   health_.bases++;
   health_.recover(Health::kHistory);
-  if (base_id_.number == 1) {
+  if (is_first) {
     log::info("archive", "the history %s can be restored: parent=%s", history_.name.c_str(),
               history_.parent.empty() ? "none" : history_.parent.c_str());
   }
   return Ok{};
 }
 
-// The files of the last base, with what the stream has added since.
+// Returns the files of the last base, with what the stream has added since.
 ArchivedFiles HistoryWriter::known_files() const {
   ArchivedFiles files = base_.files;
   for (const auto& [name, added] : streamed_) {
     ArchivedFile& file = files[name];
     if (added.begin == 0) file = {.salt = added.salt};
-    if (file.salt != added.salt || file.end != added.begin) continue;
+    const bool continues_file = file.salt == added.salt && file.end == added.begin;
+    if (!continues_file) continue;
     for (const PieceRun& run : added.runs) file.append(run);
     file.end = added.end;
   }

@@ -17,16 +17,17 @@ constexpr char kSentName[] = "sent";
 
 // The parent's own log has the place where it ends. Another server's log can only be compared by
 // time. Returns 0 if compactions have removed the answer.
-int64_t first_change_after(const History& parent, const aof::LogCut& cut, aof::LogTail& tail) {
+int64_t first_change_after(const History& parent, const aof::LogCut& first_base,
+                           aof::LogTail& tail) {
   FileScanner scanner;
   const auto open = [&](uint32_t number) {
-    const auto file = cut.files.find({.number = number});
-    return file != cut.files.end() && scanner.open(tail, file->first, file->second).ok();
+    const auto file = first_base.files.find({.number = number});
+    return file != first_base.files.end() && scanner.open(tail, file->first, file->second).ok();
   };
   const bool is_same_log = open(parent.end.file) && scanner.header().salt == parent.end_salt;
-  aof::LogOffset at = is_same_log ? parent.end : aof::LogOffset{cut.end.offset.file, 0};
+  aof::LogOffset at = is_same_log ? parent.end : aof::LogOffset{first_base.end.offset.file, 0};
   while (!is_same_log && open(at.file) && scanner.header().made_ms > parent.until_ms) at.file--;
-  for (; at.file <= cut.end.offset.file; at = {at.file + 1, 0}) {
+  for (; at.file <= first_base.end.offset.file; at = {at.file + 1, 0}) {
     if (!open(at.file)) return 0;
     while (at.byte < scanner.size()) {
       Result<FileScanner::Frames> frame = scanner.scan(at.byte, 0);
@@ -35,12 +36,12 @@ int64_t first_change_after(const History& parent, const aof::LogCut& cut, aof::L
       at.byte = frame->end;
     }
   }
-  return cut.time_ms;
+  return first_base.time_ms;
 }
 
 }  // namespace
 
-void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cut,
+void find_parent(History& history, const Catalog& catalog, const aof::LogCut& first_base,
                  aof::LogTail& tail) {
   for (const std::string& name : history.ancestors) {
     const ListedHistory* const parent = catalog.find(name);
@@ -48,7 +49,7 @@ void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cu
     history.parent = name;
     const bool is_clock_behind = parent->changed_ms > wall_clock_ms();
     history.inherited_ms = std::max(is_clock_behind ? parent->changed_ms : 0, parent->inherited_ms);
-    history.leaves_ms = std::min(first_change_after(*parent, cut, tail), cut.time_ms);
+    history.leaves_ms = std::min(first_change_after(*parent, first_base, tail), first_base.time_ms);
     return;
   }
 }

@@ -8,8 +8,8 @@
 
 namespace cobnut::archive {
 
-// Sets what the history says of its parent. `cut` is the first of the history.
-void find_parent(History& history, const Catalog& catalog, const aof::LogCut& cut,
+// Sets what the history says of its parent. `first_base` is the first of the history.
+void find_parent(History& history, const Catalog& catalog, const aof::LogCut& first_base,
                  aof::LogTail& tail);
 
 // The file `sent` in this directory remembers which pieces hold the log's files, so that a restart

@@ -1,5 +1,6 @@
 #include "archive/writer/live_history.h"
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "base/quoting.h"
 #include "base/text.h"
@@ -26,6 +27,16 @@ std::string slots_of(const Server& server) {
     if (last != first) text += "-" + std::to_string(last);
   }
   return text;
+}
+
+// Returns the histories that the server's data have passed through, the newest first. A list that
+// is too long keeps the newest ones and the very first.
+std::vector<std::string> ancestors_in_data(Server& server) {
+  std::vector<std::string> names =
+      split_quoted(server.group_records.get(kLineageRecord)).value_or(std::vector<std::string>());
+  std::erase_if(names, [](const std::string& each) { return !is_history_name(each); });
+  if (names.size() > kAncestorsMax) names.erase(names.begin() + kAncestorsMax - 1, names.end() - 1);
+  return names;
 }
 
 // At its limit, the list loses the state that has lasted shortest.
@@ -61,59 +72,68 @@ LiveHistory::LiveHistory(Server& server, aof::AofManager& log)
 void LiveHistory::begin(aof::ChangeFeed& feed) {
   if (server_.lifecycle.phase() > Phase::kServing) return end(EndReason::kStopped);
   if (server_.replication.is_replica.load()) return end(EndReason::kDemoted);
-  if (!server_.aof.on.load() || update().end_reason != EndReason::kOpen)
-    return end(EndReason::kBroken);
-  auto names = split_quoted(server_.group_records.get(kLineageRecord)).value_or(ancestors());
-  std::erase_if(names, [](const std::string& each) { return !is_history_name(each); });
-  if (names.size() > kAncestorsMax) names.erase(names.begin() + kAncestorsMax - 1, names.end() - 1);
+  if (!server_.aof.on.load() || update().has_ended()) return end(EndReason::kBroken);
+  std::vector<std::string> names = ancestors_in_data(server_);
   std::string lineage = name_;
   for (const std::string& each : names) lineage += " " + each;
   feed.write_group_record(kLineageRecord, lineage);
   const MutexLock lock(mutex_);
   ancestors_ = std::move(names);
+  is_named_in_data_ = true;
   ask_for_base();
 }
 
-LiveHistory::State LiveHistory::update() {
+Progress LiveHistory::update() {
   const MutexLock lock(mutex_);
   advance();
-  return state_;
+  return progress_;
 }
 
 void LiveHistory::end(EndReason end_reason) {
   const MutexLock lock(mutex_);
   advance();
-  if (state_.end_reason == EndReason::kOpen) state_.end_reason = end_reason;
+  if (!progress_.has_ended()) progress_.end_reason = end_reason;
   tail_->note_break();
 }
 
-// The role is read last, so that `now` can have nothing of a later one. Under load the newest point
-// is never acknowledged yet, but that of the call before is.
+// The role is read after the end of the log, so that `now` holds no write of a later role.
 void LiveHistory::advance() {
-  if (state_.end_reason != EndReason::kOpen) return;
+  if (progress_.has_ended()) return;
   const Timestamp time = timestamp_now(monotonic_clock_ms());
   Point now{tail_->written(), time, slots_of(server_)};
   if (server_.replication.role_epoch.load() != role_epoch_ || shard_of(server_) != shard_) {
-    state_.end_reason = EndReason::kBroken;
-    return tail_->note_break();
+    progress_.end_reason = EndReason::kBroken;
+    tail_->note_break();
+    return;
   }
-  if (slot_changes_.empty() ? !shard_.empty() : slot_changes_.back().slots != now.slots)
-    add_slot_change(slot_changes_, {time.unix_ms, now.slots});
+  const bool has_new_slots =
+      slot_changes_.empty() ? !shard_.empty() : slot_changes_.back().slots != now.slots;
+  if (has_new_slots) add_slot_change(slot_changes_, {time.unix_ms, now.slots});
   if (tail_->is_broken()) {
-    state_.end_reason = EndReason::kBroken;
+    progress_.end_reason = EndReason::kBroken;
     now = {tail_->written(), waiting_.time, waiting_.slots};
   }
-  for (const Point* point : {&waiting_, &now}) {
-    const BackupState::Fate fate = server_.backups.fate_of(point->end.changed);
-    if (fate == BackupState::Fate::kWaits && point == &waiting_) return;
-    if (fate == BackupState::Fate::kLeaves || fate == BackupState::Fate::kUnbacked)
-      state_.acknowledged = *point;
-  }
+  acknowledge(std::move(now));
+}
+
+// Under load the synchronous replicas never have the newest point yet. So one point is set aside in
+// `waiting_` until they have answered it, and then `now` takes its place.
+void LiveHistory::acknowledge(Point now) {
+  using Fate = BackupState::Fate;
+  const auto is_acknowledged = [](Fate fate) {
+    return fate == Fate::kLeaves || fate == Fate::kUnbacked;
+  };
+  const Fate fate_of_waiting = server_.backups.fate_of(waiting_.end.changed);
+  if (fate_of_waiting == Fate::kWaits) return;
+  if (is_acknowledged(fate_of_waiting)) progress_.acknowledged = waiting_;
+  if (is_acknowledged(server_.backups.fate_of(now.end.changed))) progress_.acknowledged = now;
   waiting_ = std::move(now);
 }
 
 std::vector<std::string> LiveHistory::ancestors() const {
   const MutexLock lock(mutex_);
+  // The writer asks after the log has listed the first base, which must hold the name (L4).
+  ASSERT(is_named_in_data_);
   return ancestors_;
 }
 
@@ -135,7 +155,7 @@ bool LiveHistory::is_synced(const aof::LogEnd& end) {
 }
 
 void LiveHistory::note_other_master(const std::string& server) {
-  if (!server_.leads(monotonic_clock_ms()) || update().end_reason != EndReason::kOpen) return;
+  if (!server_.leads(monotonic_clock_ms()) || update().has_ended()) return;
   log::warning("archive",
                "the server %s has also written to archive-url, so a restore may ask for --history",
                printable(server).c_str());
@@ -147,7 +167,7 @@ void LiveHistory::note_archived(const Point& point) {
   archived_ = point;
 }
 
-std::optional<LiveHistory::Point> LiveHistory::archived() const {
+std::optional<Point> LiveHistory::archived() const {
   const MutexLock lock(mutex_);
   return archived_;
 }

@@ -1,6 +1,6 @@
-// The time in which this server is the master of one complete log. Each term becomes a history.
-// It tells how far the log is acknowledged (L1), and is all that the writer of the history knows of
-// the server. Any thread.
+// LiveHistory is the server's side of one history. It lasts as long as this server is the master
+// and its log holds all keys without a break. It follows how far the log is acknowledged, since
+// only those bytes may be sent (L1), and it notices when the history ends. Any thread.
 #pragma once
 
 #include <atomic>
@@ -10,10 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "archive/format/objects.h"
-#include "base/clock.h"
+#include "archive/writer/history_source.h"
 #include "base/mutex.h"
-#include "persist/aof/writer/log_tail.h"
 
 namespace cobnut {
 struct Server;
@@ -25,62 +23,55 @@ class ChangeFeed;
 
 namespace cobnut::archive {
 
-// Whether this server is a master that may serve keys.
+// Returns whether this server is a master that may serve keys. Only such a server begins a history.
 bool leads(const Server& server);
 
-class LiveHistory {
+class LiveHistory final : public HistorySource {
  public:
-  // The log had all that was acknowledged at `time`.
-  struct Point {
-    aof::LogEnd end;  // Its file is 0 before the first cut.
-    Timestamp time{};
-    std::string slots;
-  };
-  struct State {
-    Point acknowledged;
-    EndReason end_reason = EndReason::kOpen;
-  };
-
   LiveHistory(Server& server, aof::AofManager& log);
 
-  // Adds its name to the lineage in the data, and asks for the first cut (L4). REQUIRES: all shards
-  // are held.
+  // Adds the history's name to the list of ancestors that the data carry (L4), and asks for the
+  // first base. If the server cannot archive any more, it ends the history instead.
+  // REQUIRES: all shards are held.
   void begin(aof::ChangeFeed& feed);
-  State update();  // The main thread calls it too, since a transfer may take long.
-  void end(EndReason end_reason);
-
-  const std::string& name() const { return name_; }
-  const std::string& shard() const { return shard_; }
-  std::vector<std::string> ancestors() const;  // REQUIRES: there was a cut
-  std::vector<SlotChange> slot_changes() const;
-  aof::LogTail& tail() { return *tail_; }
-  void ask_for_base();
-  void ask_for_rewrite();
-  bool is_synced(const aof::LogEnd& end);  // If not, it asks for a sync.
-
-  // Another master uses the archive. This one must show that it still leads, even if idle (L5).
+  // The pruner reports that `server` has begun a later history in this archive. If this master
+  // still leads, the writer must show that in a manifest, even if no key changes (L5).
   void note_other_master(const std::string& server);
-  bool take_other_master() { return has_other_master_.exchange(false); }
+  // Returns the newest point that the archive can restore. There is none before the first base.
+  std::optional<Point> archived() const;
 
-  void note_archived(const Point& point);
-  std::optional<Point> archived() const;  // the newest restorable point
-  bool has_archived_all() const;
+  // -- HistorySource
+  const std::string& name() const override { return name_; }
+  const std::string& shard() const override { return shard_; }
+  std::vector<std::string> ancestors() const override;
+  std::vector<SlotChange> slot_changes() const override;
+  Progress update() override;  // The main thread calls it too, since a transfer may take long.
+  void end(EndReason end_reason) override;
+  aof::LogTail& tail() override { return *tail_; }
+  void ask_for_base() override;
+  void ask_for_rewrite() override;
+  bool is_synced(const aof::LogEnd& end) override;
+  void note_archived(const Point& point) override;
+  bool has_archived_all() const override;
+  bool take_other_master() override { return has_other_master_.exchange(false); }
 
  private:
   void advance() NEEDS(mutex_);
+  void acknowledge(Point now) NEEDS(mutex_);
 
   Server& server_;
   aof::AofManager& log_;
-  const uint64_t role_epoch_;
+  const uint64_t role_epoch_;  // The history ends when the server's epoch differs from this one.
   const std::string name_, shard_;
   const std::shared_ptr<aof::LogTail> tail_ = std::make_shared<aof::LogTail>();
   std::atomic<bool> has_other_master_{false};
 
   mutable Mutex mutex_;
+  bool is_named_in_data_ GUARDED_BY(mutex_) = false;  // begin() has written the name to the log.
   std::vector<std::string> ancestors_ GUARDED_BY(mutex_);
   std::vector<SlotChange> slot_changes_ GUARDED_BY(mutex_);
-  State state_ GUARDED_BY(mutex_);
-  Point waiting_ GUARDED_BY(mutex_);  // for the synchronous replicas
+  Progress progress_ GUARDED_BY(mutex_);
+  Point waiting_ GUARDED_BY(mutex_);  // This point may still wait for the synchronous replicas.
   std::optional<Point> archived_ GUARDED_BY(mutex_);
 };
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "archive/writer/history_writer.h"
+#include "archive/writer/live_history.h"
 #include "base/worker.h"
 
 namespace cobnut::archive {

@@ -6,6 +6,7 @@
 
 #include "archive/catalog.h"
 #include "archive/format/manifest_text.h"
+#include "base/assert.h"
 #include "config/durations.h"
 
 namespace cobnut::archive {
@@ -41,6 +42,7 @@ struct PrunePlan {
   }
 
   Status add(const ListedHistory& history) {
+    ASSERT(is_history_name(history.name));  // Foreign objects are never deleted (L7).
     const bool goes = history.name != own && has_expired(history);
     const BaseId* const oldest =
         goes || history.bases.empty() ? nullptr : &oldest_base_to_keep(history);
@@ -83,6 +85,7 @@ struct PrunePlan {
       RETURN_IF_ERROR(bucket.remove(name));
     }
     for (const auto& [first, end] : listed.ranges()) {
+      ASSERT(is_history_name(first.series.history));  // Foreign objects are never deleted (L7).
       for (PieceId id = first; id.number < end; id.number++) {
         if (needed.contains(id)) continue;
         RETURN_IF_ERROR(bucket.remove(id.name()));
