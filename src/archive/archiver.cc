@@ -65,9 +65,12 @@ void Archiver::tick() {
   schedule_.interval_ms.store(*parse_duration_ms(options.archive_interval));
   schedule_.keep_ms.store(*parse_duration_ms(options.archive_keep));
   const std::shared_ptr<LiveHistory> current = live();
-  if (current ? current->has_archived_all() : !leads(server_))
-    complete_ms_.store(monotonic_clock_ms());
-  if (!current) return begin_history_if_due();
+  const bool is_complete = current ? current->has_archived_all() : !leads(server_);
+  if (is_complete) complete_ms_.store(monotonic_clock_ms());
+  if (!current) {
+    begin_history_if_due();
+    return;
+  }
   current->update();
   current->tail().keep_reserve(options.min_free_disk);
   if (const std::optional<Point> archived = current->archived())
@@ -77,7 +80,8 @@ void Archiver::tick() {
 void Archiver::begin_history_if_due() {
   if (!leads(server_)) {
     health_.recover(Health::kTransfer);
-    return health_.recover(Health::kHistory);
+    health_.recover(Health::kHistory);
+    return;
   }
   // A rewrite may be replacing the file at which the last history has failed.
   const bool awaits_rewrite = next_history_ms_.load() != 0 && server_.aof.compaction_runs.load();
@@ -135,9 +139,13 @@ ArchiveStats Archiver::stats() const {
   if (!current && (!server_.lifecycle.has_data() || !leads(server_))) return stats;
   stats.error = obstacle();
   if (stats.error.empty()) stats.error = health_.error();
-  stats.state = !stats.error.empty()             ? ArchiveState::kFailing
-                : current && current->archived() ? ArchiveState::kOk
-                                                 : ArchiveState::kStarting;
+  if (!stats.error.empty()) {
+    stats.state = ArchiveState::kFailing;
+  } else if (current && current->archived()) {
+    stats.state = ArchiveState::kOk;
+  } else {
+    stats.state = ArchiveState::kStarting;
+  }
   if (!current || !current->has_archived_all())
     stats.age_s = seconds_up(monotonic_clock_ms() - complete_ms_.load());
   if (current) {
@@ -176,8 +184,8 @@ Status Archiver::write_history(LiveHistory& live) {
   const auto pause = [&](int64_t ms) -> Status {
     if (ms > 0) thread_.wait_for(std::chrono::milliseconds(ms));
     if (thread_.is_stopping()) return Error{"the server stops before all is sent"};
-    const Status held = live.tail().check_held();
-    return held.ok() ? pruner.check_own_objects() : held;
+    RETURN_IF_ERROR(live.tail().check_held());
+    return pruner.check_own_objects();
   };
   HistoryWriter writer(live, address_of(options_), *bucket_, health_, schedule_, pause);
   return writer.run();

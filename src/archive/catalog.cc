@@ -33,20 +33,21 @@ Status read_newest_version(Bucket& bucket, ListedHistory& history) {
 
 // Bases are listed first, because the manifest of their history exists before them (L3).
 Status list_histories(Bucket& bucket, Catalog& catalog) {
-  Status done = bucket.list(kBasesPrefix, [&](Bytes name, uint64_t) {
+  const auto add_base = [&](Bytes name, uint64_t) {
     if (const auto id = BaseId::parse(name)) catalog.histories[id->history].bases.insert(*id);
-  });
-  RETURN_IF_ERROR(done);
-  done = bucket.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
+  };
+  const auto add_version = [&](Bytes name, uint64_t) {
     if (const auto id = VersionId::parse(name))
       catalog.histories[id->history].versions.insert(id->number);
-  });
-  // The newest come first, since only their manifests are still being replaced.
-  for (auto at = catalog.histories.rbegin(); at != catalog.histories.rend() && done.ok(); ++at) {
+  };
+  RETURN_IF_ERROR(bucket.list(kBasesPrefix, add_base));
+  RETURN_IF_ERROR(bucket.list(kHistoriesPrefix, add_version));
+  // The newest histories are read first, since only their manifests are still being replaced.
+  for (auto at = catalog.histories.rbegin(); at != catalog.histories.rend(); ++at) {
     at->second.name = at->first;
-    done = read_newest_version(bucket, at->second);
+    RETURN_IF_ERROR(read_newest_version(bucket, at->second));
   }
-  return done;
+  return Ok{};
 }
 
 }  // namespace
@@ -143,8 +144,9 @@ std::optional<PieceId> ListedPieces::first_missing(const Base& base, const Histo
   for (const auto& [name, file] : base.files) {
     if (std::optional<PieceId> id = all.first_missing(file)) return id;
   }
-  return all.first_missing(PieceRun{{{history.name, Series::Kind::kStream}, base.next_stream_piece},
-                                    beyond(history.stream_pieces + 1, base.next_stream_piece)});
+  const PieceRun stream{.first = {{history.name, Series::Kind::kStream}, base.next_stream_piece},
+                        .count = beyond(history.stream_pieces + 1, base.next_stream_piece)};
+  return all.first_missing(stream);
 }
 
 }  // namespace cobnut::archive

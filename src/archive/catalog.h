@@ -20,6 +20,7 @@ struct ListedHistory : History {
   std::string problem;       // why its newest version is not the one that was read
 
   bool is_restorable() const { return is_readable && !bases.empty(); }
+  bool has_had_base() const { return !bases.empty() || newest_base.number != 0; }
   int64_t oldest_ms() const { return bases.begin()->time_ms; }  // REQUIRES: is_restorable()
   bool descends_from(const History& other) const;
   // The newest base that is not later than this time, or before this flush. nullptr: there is none.

@@ -17,7 +17,7 @@ namespace fs = std::filesystem;
 
 // The base's absence may be damage, so the error names it.
 Error explain_lack_of_base(Bucket& bucket, const ListedHistory& history) {
-  if (history.bases.empty() && history.newest_base.number == 0)
+  if (!history.has_had_base())
     return Error{"the history " + history.name + " has no complete base"};
   if (history.bases.empty())
     return Error{missing(history.newest_base.name()).message + ", or has expired"};

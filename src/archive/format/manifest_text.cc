@@ -23,7 +23,10 @@ ManifestLine take_line(Bytes& text) {
 
 }  // namespace
 
-std::string ManifestText::finish() { return std::move(text_ += sum_line(text_)); }
+std::string ManifestText::finish() {
+  text_ += sum_line(text_);
+  return std::move(text_);
+}
 
 Status read_manifest(const std::string& name, Bytes text,
                      const std::function<void(ManifestLine&)>& visit) {

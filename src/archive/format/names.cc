@@ -17,7 +17,9 @@ bool is_hex(Bytes text) { return text.find_first_not_of("0123456789abcdef") == B
 
 std::optional<int64_t> time_in(Bytes history) {
   std::string text(history.substr(0, kStampBytes));
-  return parse_time(text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-"));
+  // This turns 20270105T140210.123Z into 2027-01-05T14:02:10.123Z, beginning at the right.
+  text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
+  return parse_time(text);
 }
 
 // Takes the parts of a name leniently. The caller then compares the name that they give.

@@ -21,6 +21,25 @@ aof::FileName file_named(Bytes text, ManifestLine& line) {
   return name;
 }
 
+void read_flush(ManifestLine& line, std::vector<Flush>& flushes) {
+  Flush flush;
+  aof::LogOffset& record = flush.record;
+  uint16_t db = 0;
+  if (line.read("flushall", flush.time_ms, record.file, record.byte, flush.base)) {
+    flushes.push_back(flush);
+  } else if (line.read("flushdb", flush.time_ms, record.file, record.byte, flush.base, db)) {
+    flush.db = db;
+    flushes.push_back(flush);
+  }
+}
+
+void read_slot_change(ManifestLine& line, std::vector<SlotChange>& changes) {
+  SlotChange change;
+  if (!line.read("slots", change.time_ms, change.slots)) return;
+  const bool is_list_of_ranges = change.slots.find_first_not_of("0123456789,-") == Bytes::npos;
+  if (line.require(is_list_of_ranges)) changes.push_back(change);
+}
+
 }  // namespace
 
 // ---- pieces
@@ -43,8 +62,8 @@ Result<Piece> decode_piece(const PieceId& id, Bytes object, std::string& buffer)
   Piece piece;
   size_t size = 0;
   Status read = read_manifest(name, manifest, [&](ManifestLine& line) {
-    if (std::string file; line.read("piece", file, piece.offset, size))
-      piece.file = file_named(file, line);
+    std::string file;
+    if (line.read("piece", file, piece.offset, size)) piece.file = file_named(file, line);
   });
   RETURN_IF_ERROR(read);
   if (size == 0 || size > Piece::kBytesMax) return damaged(name, "its size is out of range");
@@ -94,8 +113,10 @@ Result<Base> decode_base(const std::string& name, Bytes object) {
     line.read("next", base.next_stream_piece, base.next_base_piece);
     line.read("previous", base.previous_ms);
     std::string text;
-    if (ArchivedFile file; line.read("file", text, file.salt, file.end))
-      last = &(base.files[file_named(text, line)] = file);
+    if (ArchivedFile file; line.read("file", text, file.salt, file.end)) {
+      last = &base.files[file_named(text, line)];
+      *last = file;
+    }
     if (uint32_t count = 0; line.read("pieces", text, count)) {
       const std::optional<PieceId> first = PieceId::parse(text);
       if (line.require(first && last != nullptr)) last->runs.push_back({*first, count});
@@ -134,8 +155,11 @@ std::string encode_history(const VersionId& id, const History& history) {
   text.add("base", history.newest_base.number, history.newest_base.time_ms);
   text.add("stream", history.stream_pieces, history.end.file, history.end.byte, history.end_salt);
   for (const auto& [time_ms, db, record, base] : history.flushes) {
-    db ? text.add("flushdb", time_ms, record.file, record.byte, base, *db)
-       : text.add("flushall", time_ms, record.file, record.byte, base);
+    if (db) {
+      text.add("flushdb", time_ms, record.file, record.byte, base, *db);
+    } else {
+      text.add("flushall", time_ms, record.file, record.byte, base);
+    }
   }
   for (const auto& [time_ms, slots] : history.slot_changes) text.add("slots", time_ms, slots);
   return text.finish();
@@ -143,7 +167,8 @@ std::string encode_history(const VersionId& id, const History& history) {
 
 Result<History> decode_history(const VersionId& id, Bytes object) {
   History history;
-  history.name = history.newest_base.history = id.history;
+  history.name = id.history;
+  history.newest_base.history = id.history;
   const Status read = read_manifest(id.name(), object, [&](ManifestLine& line) {
     line.read("server", history.server, history.keep_ms);
     if (std::string name; line.read("ancestor", name) && line.require(is_history_name(name)))
@@ -156,15 +181,8 @@ Result<History> decode_history(const VersionId& id, Bytes object) {
     line.read("base", history.newest_base.number, history.newest_base.time_ms);
     line.read("stream", history.stream_pieces, history.end.file, history.end.byte,
               history.end_salt);
-    Flush flush;
-    auto& [time_ms, db, record, base] = flush;
-    if (line.read("flushall", time_ms, record.file, record.byte, base) ||
-        line.read("flushdb", time_ms, record.file, record.byte, base, db.emplace()))
-      history.flushes.push_back(flush);
-    if (SlotChange change;
-        line.read("slots", change.time_ms, change.slots) &&
-        line.require(change.slots.find_first_not_of("0123456789,-") == Bytes::npos))
-      history.slot_changes.push_back(change);
+    read_flush(line, history.flushes);
+    read_slot_change(line, history.slot_changes);
   });
   RETURN_IF_ERROR(read);
   return history;

@@ -20,9 +20,11 @@ struct TimeText {
   bool at_digit() const { return !rest.empty() && rest[0] >= '0' && rest[0] <= '9'; }
   int number(int digits, Bytes then = {}) {
     int value = 0;
-    for (; digits > 0 && at_digit(); digits--, rest.remove_prefix(1))
+    for (; digits > 0 && at_digit(); digits--) {
       value = value * 10 + (rest[0] - '0');
-    failed |= digits > 0 || !take(then);
+      rest.remove_prefix(1);
+    }
+    if (digits > 0 || !take(then)) failed = true;
     return value;
   }
 
@@ -52,11 +54,12 @@ std::optional<int64_t> local_seconds(const tm& written) {
 std::optional<int64_t> zoned_seconds(const tm& written, TimeText zone) {
   int64_t east_minutes = 0;
   if (!zone.take("Z") && !zone.take("UTC")) {
-    const int64_t sign = zone.take("+") ? 1 : zone.take("-") ? -1 : 0;
+    const bool is_east = zone.take("+");
+    if (!is_east && !zone.take("-")) return std::nullopt;
     const int64_t hours = zone.number(2);
     const int64_t minutes = zone.take(":") || zone.at_digit() ? zone.number(2) : 0;
-    zone.failed |= sign == 0 || hours > 23 || minutes > 59;
-    east_minutes = sign * (hours * 60 + minutes);
+    if (hours > 23 || minutes > 59) return std::nullopt;
+    east_minutes = (is_east ? 1 : -1) * (hours * 60 + minutes);
   }
   tm normal = written;
   const int64_t seconds = timegm(&normal) - east_minutes * 60;

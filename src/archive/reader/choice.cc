@@ -39,10 +39,9 @@ Error ask_for_history(const Candidates& candidates) {
   std::string text = "several histories fit, and --list-archive shows their sizes. Choose one:";
   for (const ListedHistory* history : candidates) {
     text += "\n  --history " + history->name + "  until " + utc_text(history->until_ms) + " on " +
-            printable(history->server) +
-            (history->ancestors.empty() && history != candidates[0]
-                 ? ", which began empty or with other data"
-                 : "");
+            printable(history->server);
+    if (history->ancestors.empty() && history != candidates[0])
+      text += ", which began empty or with other data";
   }
   return Error{text};
 }
@@ -65,23 +64,24 @@ Error name_nearest_points(const Catalog& catalog, int64_t time_ms) {
 // An idle master sends nothing. So the last span has no end, unless something is known to follow.
 bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t time_ms) {
   if (time_ms == kNewestMs || time_ms <= catalog.end_ms_of(history)) return false;
-  return history.end_reason == EndReason::kBroken ||
-         std::ranges::any_of(catalog.histories, [&](const auto& entry) {
-           const ListedHistory& other = entry.second;
-           return other.is_restorable()
-                      ? other.since_ms > time_ms
-                      : other.parent == history.name && other.leaves_ms <= time_ms;
-         });
+  if (history.end_reason == EndReason::kBroken) return true;
+  return std::ranges::any_of(catalog.histories, [&](const auto& entry) {
+    const ListedHistory& other = entry.second;
+    if (other.is_restorable()) return other.since_ms > time_ms;
+    return other.parent == history.name && other.leaves_ms <= time_ms;
+  });
 }
 
 // ---- the wish
 
 void add_slots(const std::string& text, std::bitset<kSlots>& slots) {
-  char* end = nullptr;
-  for (const char* at = text.c_str(); *at != '\0'; at = *end == '\0' ? end : end + 1) {
+  const char* at = text.c_str();
+  while (*at != '\0') {
+    char* end = nullptr;
     const size_t first = strtoul(at, &end, 10);
     const size_t last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
     for (size_t slot = first; slot <= last && slot < kSlots; slot++) slots.set(slot);
+    at = *end == '\0' ? end : end + 1;
   }
 }
 
@@ -122,10 +122,13 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
   std::string text = wish.shard.empty() ? "this is the archive of a cluster. Choose a shard:"
                                         : "there was no such shard at that time. Choose one:";
   for (size_t i = 0; i < shards.size(); i++) {
-    const bool has_slots = !shards[i].slots.empty();
-    if (has_slots && parse_uint(wish.shard) == i) return shards[i].id;
-    text += "\n  --shard " + (has_slots ? std::to_string(i) + "  slots " + shards[i].slots
-                                        : shards[i].id + "  no slots");
+    const ShardSlots& shard = shards[i];
+    if (shard.slots.empty()) {
+      text += "\n  --shard " + shard.id + "  no slots";
+      continue;
+    }
+    if (parse_uint(wish.shard) == i) return shard.id;
+    text += "\n  --shard " + std::to_string(i) + "  slots " + shard.slots;
   }
   return Error{text};
 }
@@ -153,7 +156,7 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   Candidates candidates;
   for (const auto& [name, history] : catalog.histories) {
     const ListedHistory* const successor = catalog.successor_of(history);
-    if (history.bases.empty() && history.newest_base.number == 0) continue;
+    if (!history.has_had_base()) continue;
     if (successor != nullptr && successor->since_ms <= time_ms) continue;
     if (!history.is_readable && began_ms_of(name) <= time_ms) return Error{history.problem};
     if (history.is_readable && history.since_ms <= time_ms) candidates.push_back(&history);
@@ -223,7 +226,8 @@ Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms
   auto history =
       wish.history.empty() ? history_at(catalog, time_ms) : history_named(catalog, wish.history);
   RETURN_IF_ERROR(history);
-  if (const Flush* own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr)
+  const Flush* const own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr;
+  if (own != nullptr)
     return Choice{*shard, *history, (*history)->base_before(*own), own->time_ms, own->record};
   return Choice{*shard, *history, (*history)->base_at(time_ms), time_ms, std::nullopt};
 }

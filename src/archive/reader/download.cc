@@ -69,7 +69,8 @@ class Download {
     for (const PieceRun& run : file.runs) {
       for (PieceId id = run.first; id.number - run.first.number < run.count; id.number++) {
         auto object = bucket_.get(id.name());
-        Result<Piece> piece = object.ok() ? decode(id, *object) : Error{object.error()};
+        RETURN_IF_ERROR(object);
+        Result<Piece> piece = decode(id, *object);
         RETURN_IF_ERROR(piece);
         RETURN_IF_ERROR(add(id, *piece));
       }
@@ -108,9 +109,8 @@ class Download {
 Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
                          const aof::LogDirectory& directory, FILE* progress) {
   Download running(bucket, directory, progress);
-  Status fetched = running.fetch_base(*choice.base, base);
-  if (fetched.ok()) fetched = running.fetch_stream(choice, base);
-  RETURN_IF_ERROR(fetched);
+  RETURN_IF_ERROR(running.fetch_base(*choice.base, base));
+  RETURN_IF_ERROR(running.fetch_stream(choice, base));
   return running.time_reached(choice);
 }
 

@@ -24,7 +24,10 @@ struct ShardLister {
   void check_objects(const ListedHistory& history) {
     Result<Base> oldest = read_base(bucket, *history.bases.begin());
     Result<Base> newest = read_base(bucket, *history.bases.rbegin());
-    if (!oldest.ok() || !newest.ok()) return add_problem((oldest.ok() ? newest : oldest).error());
+    if (!oldest.ok() || !newest.ok()) {
+      add_problem(oldest.ok() ? newest.error() : oldest.error());
+      return;
+    }
     const PieceRun later{{{history.name, Series::Kind::kBase}, oldest->next_base_piece},
                          beyond(newest->next_base_piece, oldest->next_base_piece)};
     for (const auto& id :
@@ -34,8 +37,9 @@ struct ShardLister {
     for (const auto& [name, file] : oldest->files) {
       for (const PieceRun& run : file.runs) {
         const std::string& owner = run.first.series.history;
-        if (!catalog.find(owner))
-          pieces.bytes[history.name] += std::exchange(pieces.bytes[owner], 0);
+        if (catalog.find(owner) != nullptr) continue;
+        pieces.bytes[history.name] += pieces.bytes[owner];
+        pieces.bytes[owner] = 0;
       }
     }
   }
@@ -88,8 +92,9 @@ Result<Listing> list_once(Bucket& bucket) {
   size_t index = 0;
   for (const auto& [id, slots] : shards) {
     if (!id.empty()) {
-      listing.text += "shard " + (slots.empty() ? "-" : std::to_string(index++)) + "  id " + id +
+      listing.text += "shard " + (slots.empty() ? "-" : std::to_string(index)) + "  id " + id +
                       "  slots " + (slots.empty() ? "none" : slots) + "\n";
+      if (!slots.empty()) index++;
     }
     ShardBucket its_bucket(bucket, id);
     Result<ListedPieces> pieces = ListedPieces::read(its_bucket);

@@ -69,7 +69,8 @@ Status LogBuilder::begin_file(aof::FileName name, Bytes& bytes) {
     return Error{"it does not continue the file before"};
   close_file();
   header_ = *next;
-  next->salt = salt_ = secure_random();
+  salt_ = secure_random();
+  next->salt = salt_;
   if (stream_) {
     next->from = stream_->from;
     next->marks = stream_->marks;

@@ -23,8 +23,9 @@ bool is_about_group(const Record& command) {
 }
 
 void note_if_flush(const Record& command, Flush flush, std::vector<Flush>& flushes) {
-  if (equal_ignore_case(command.argv[0], "flushdb")) flush.db = command.db;
-  if (!flush.db && !equal_ignore_case(command.argv[0], "flushall")) return;
+  const bool is_flushdb = equal_ignore_case(command.argv[0], "flushdb");
+  if (!is_flushdb && !equal_ignore_case(command.argv[0], "flushall")) return;
+  if (is_flushdb) flush.db = command.db;
   if (flushes.size() < History::kFlushesMax) flushes.push_back(flush);
 }
 
@@ -56,7 +57,7 @@ Result<Bytes> FileScanner::read(uint64_t offset, uint64_t size) {
   const uint64_t end = offset + size;
   if (offset < buffer_begin_ || offset > buffer_end_ || end > buffer_begin_ + Piece::kBytesMax)
     buffer_begin_ = buffer_end_ = offset;
-  for (; buffer_end_ < end; yield_core()) {
+  while (buffer_end_ < end) {
     const uint64_t filled = buffer_end_ - buffer_begin_;
     const uint64_t step = std::min(kReadStepBytes, Piece::kBytesMax - filled);
     buffer_.reserve(Piece::kBytesMax);
@@ -64,6 +65,7 @@ Result<Bytes> FileScanner::read(uint64_t offset, uint64_t size) {
     const ssize_t got = pread(file_, &buffer_[filled], step, static_cast<off_t>(buffer_end_));
     if (got <= 0) return damage_at(buffer_end_);
     buffer_end_ += static_cast<uint64_t>(got);
+    yield_core();
   }
   return Bytes(&buffer_[offset - buffer_begin_], size);
 }
@@ -73,7 +75,8 @@ Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_ma
   const uint64_t first = std::max<uint64_t>(offset, aof::FileHeader::kBytes);
   if (!read(offset, first - offset).ok()) return damage_at(offset);  // The buffer begins there.
   Frames found;
-  for (found.end = first; found.end < size_;) {
+  found.end = first;
+  while (found.end < size_) {
     const uint64_t records = found.end + kHeaderBytes;
     Result<Bytes> bytes = read(found.end, kHeaderBytes);
     aof::FrameHeader frame;
@@ -81,10 +84,9 @@ Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_ma
         records > size_ || frame.bytes > size_ - records)
       return damage_at(found.end);
     if (found.end != first && records + frame.bytes - offset > bytes_max) break;
-    Status sound = verify_records(records, frame);
-    if (sound.ok() && (frame.flags & aof::FrameHeader::kCompactor) == 0)
-      sound = scan_records(records, frame, found);
-    RETURN_IF_ERROR(sound);
+    RETURN_IF_ERROR(verify_records(records, frame));
+    const bool holds_copies = (frame.flags & aof::FrameHeader::kCompactor) != 0;
+    if (!holds_copies) RETURN_IF_ERROR(scan_records(records, frame, found));
     found.end = records + frame.bytes;
   }
   return found;

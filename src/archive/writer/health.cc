@@ -1,7 +1,5 @@
 #include "archive/writer/health.h"
 
-#include <utility>
-
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -29,7 +27,8 @@ void Health::fail(Source source, const std::string& error) {
 
 void Health::recover(Source source) {
   MutexLock lock(mutex_);
-  const bool had_failed = !std::exchange(failures_[source], {}).error.empty();
+  const bool had_failed = !failures_[source].error.empty();
+  failures_[source] = {};
   lock.unlock();
   if (had_failed) log::info("archive", "%s no longer fails", kWorkOfSource[source]);
 }

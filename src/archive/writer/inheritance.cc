@@ -25,14 +25,19 @@ int64_t first_change_after(const History& parent, const aof::LogCut& first_base,
     return file != first_base.files.end() && scanner.open(tail, file->first, file->second).ok();
   };
   const bool is_same_log = open(parent.end.file) && scanner.header().salt == parent.end_salt;
-  aof::LogOffset at = is_same_log ? parent.end : aof::LogOffset{first_base.end.offset.file, 0};
-  while (!is_same_log && open(at.file) && scanner.header().made_ms > parent.until_ms) at.file--;
+  aof::LogOffset at = parent.end;
+  int64_t known_until_ms = 0;
+  if (!is_same_log) {
+    known_until_ms = parent.until_ms;
+    at = {first_base.end.offset.file, 0};
+    while (open(at.file) && scanner.header().made_ms > known_until_ms) at.file--;
+  }
   for (; at.file <= first_base.end.offset.file; at = {at.file + 1, 0}) {
     if (!open(at.file)) return 0;
     while (at.byte < scanner.size()) {
       Result<FileScanner::Frames> frame = scanner.scan(at.byte, 0);
       if (!frame.ok()) return 0;
-      if (frame->changed_ms > (is_same_log ? 0 : parent.until_ms)) return frame->changed_ms;
+      if (frame->changed_ms > known_until_ms) return frame->changed_ms;
       at.byte = frame->end;
     }
   }

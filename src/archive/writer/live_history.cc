@@ -69,10 +69,18 @@ LiveHistory::LiveHistory(Server& server, aof::AofManager& log)
       name_(new_history_name(wall_clock_ms())),
       shard_(shard_of(server)) {}
 
+std::optional<EndReason> LiveHistory::reason_not_to_begin() {
+  if (server_.lifecycle.phase() > Phase::kServing) return EndReason::kStopped;
+  if (server_.replication.is_replica.load()) return EndReason::kDemoted;
+  if (!server_.aof.on.load() || update().has_ended()) return EndReason::kBroken;
+  return std::nullopt;
+}
+
 void LiveHistory::begin(aof::ChangeFeed& feed) {
-  if (server_.lifecycle.phase() > Phase::kServing) return end(EndReason::kStopped);
-  if (server_.replication.is_replica.load()) return end(EndReason::kDemoted);
-  if (!server_.aof.on.load() || update().has_ended()) return end(EndReason::kBroken);
+  if (const std::optional<EndReason> reason = reason_not_to_begin()) {
+    end(*reason);
+    return;
+  }
   std::vector<std::string> names = ancestors_in_data(server_);
   std::string lineage = name_;
   for (const std::string& each : names) lineage += " " + each;

@@ -56,6 +56,7 @@ class LiveHistory final : public HistorySource {
   bool take_other_master() override { return has_other_master_.exchange(false); }
 
  private:
+  std::optional<EndReason> reason_not_to_begin();
   void advance() NEEDS(mutex_);
   void acknowledge(Point now) NEEDS(mutex_);
 

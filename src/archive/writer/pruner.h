@@ -7,6 +7,7 @@
 
 #include "archive/writer/history_writer.h"
 #include "archive/writer/live_history.h"
+#include "archive/writer/pruning.h"
 #include "base/worker.h"
 
 namespace cobnut::archive {
@@ -25,6 +26,8 @@ class Pruner {
 
  private:
   void run();
+  Result<Pruned> prune_once(int64_t now_ms, int64_t keep_ms);
+  void report(const Pruned& pruned);
 
   const std::unique_ptr<Bucket> bucket_;
   LiveHistory& live_;

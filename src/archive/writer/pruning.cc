@@ -15,12 +15,14 @@ namespace {
 struct PrunePlan {
   // Whether nothing of it is needed. One without a base may still be sending its first.
   bool has_expired(const ListedHistory& history) const {
-    const ListedHistory* const successor = catalog.successor_of(history);
     if (!history.is_readable) return false;
-    if (history.bases.empty() && history.newest_base.number == 0)
-      return successor || now_ms - history.until_ms > std::max({keep_ms, history.keep_ms, kDayMs});
-    return successor &&
-           now_ms - std::max(successor->since_ms, history.until_ms) > keep_ms_of(history);
+    const ListedHistory* const successor = catalog.successor_of(history);
+    if (!history.has_had_base()) {
+      const int64_t patience_ms = std::max({keep_ms, history.keep_ms, kDayMs});
+      return successor != nullptr || now_ms - history.until_ms > patience_ms;
+    }
+    if (successor == nullptr) return false;
+    return now_ms - std::max(successor->since_ms, history.until_ms) > keep_ms_of(history);
   }
 
   void keep_from(const std::string& history, const Base& base) {
@@ -41,23 +43,42 @@ struct PrunePlan {
     return base != nullptr && history.is_readable ? *base : *history.bases.begin();
   }
 
+  // Notes which manifests of this history go, and which pieces it still needs.
   Status add(const ListedHistory& history) {
     ASSERT(is_history_name(history.name));  // Foreign objects are never deleted (L7).
-    const bool goes = history.name != own && has_expired(history);
-    const BaseId* const oldest =
-        goes || history.bases.empty() ? nullptr : &oldest_base_to_keep(history);
-    for (const BaseId& id : history.bases) {
-      if (oldest == nullptr || id < *oldest) manifests.push_back(id.name());
+    if (history.name != own && has_expired(history)) {
+      drop_history(history);
+      return Ok{};
     }
+    const auto first_kept = history.bases.empty()
+                                ? history.bases.end()
+                                : history.bases.find(oldest_base_to_keep(history));
+    // Only a history that has expired loses its newest base (L6).
+    ASSERT(history.bases.empty() || first_kept != history.bases.end());
+    for (auto id = history.bases.begin(); id != first_kept; ++id) manifests.push_back(id->name());
+    drop_old_versions(history);
+    return keep_pieces(history, first_kept);
+  }
+
+  void drop_history(const ListedHistory& history) {
+    for (const BaseId& id : history.bases) manifests.push_back(id.name());
+    for (const uint64_t number : history.versions)
+      manifests.push_back(VersionId{history.name, number}.name());
+  }
+
+  // All versions stay while the newest cannot be read.
+  void drop_old_versions(const ListedHistory& history) {
+    if (!history.problem.empty()) return;
     for (const uint64_t number : history.versions) {
       const bool is_old = *history.versions.rbegin() - number >= History::kVersionsKept;
-      if (goes || (is_old && history.problem.empty()))
-        manifests.push_back(VersionId{history.name, number}.name());
+      if (is_old) manifests.push_back(VersionId{history.name, number}.name());
     }
-    if (goes) return Ok{};
-    // A base that is lost needs nothing, so the next one decides.
-    for (auto id = oldest ? history.bases.find(*oldest) : history.bases.end();
-         id != history.bases.end(); ++id) {
+  }
+
+  // A base that is missing or damaged needs no pieces, so the next base decides. Without any
+  // readable base, all of the history's own pieces stay.
+  Status keep_pieces(const ListedHistory& history, std::set<BaseId>::const_iterator first_kept) {
+    for (auto id = first_kept; id != history.bases.end(); ++id) {
       auto object = bucket.get(id->name());
       RETURN_IF_ERROR(object);
       Result<Base> base = decode_base(id->name(), object->value_or(""));
@@ -117,6 +138,17 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
   return Pruned{lost ? missing(lost->name()).message : ""};
 }
 
+// Returns the server of the newest history that began after the last change of `own`, and is none
+// of its ancestors. The result is empty if there is no such history.
+std::string find_other_master(const Catalog& catalog, const ListedHistory& own) {
+  std::string server;
+  for (const auto& [name, other] : catalog.histories) {
+    if (name == own.name || !other.is_restorable() || own.descends_from(other)) continue;
+    if (other.since_ms >= own.changed_ms) server = other.server;
+  }
+  return server;
+}
+
 }  // namespace
 
 Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int64_t keep_ms) {
@@ -125,22 +157,16 @@ Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int
   Result<ListedPieces> pieces = ListedPieces::read(bucket);
   RETURN_IF_ERROR(pieces);
   Result<Pruned> checked = check_newest_point(bucket, catalog->find(own), *pieces);
-  if (!checked.ok() || !checked->own_damage.empty()) return checked;
-
-  const ListedHistory& mine = *catalog->find(own);
-  for (const auto& [name, other] : catalog->histories) {
-    if (name != own && other.is_restorable() && other.since_ms >= mine.changed_ms &&
-        !mine.descends_from(other))
-      checked->other_master = other.server;
-  }
+  RETURN_IF_ERROR(checked);
+  if (!checked->own_damage.empty()) return checked;
 
   PrunePlan plan{bucket, *catalog, own, now_ms, keep_ms};
-  Status done = plan.add_newcomers();
+  RETURN_IF_ERROR(plan.add_newcomers());
   for (const auto& [name, history] : catalog->histories) {
-    if (done.ok()) done = plan.add(history);
+    RETURN_IF_ERROR(plan.add(history));
   }
-  if (done.ok()) done = plan.remove_the_rest(pieces->all);
-  return done.ok() ? checked : Error{done.error()};
+  RETURN_IF_ERROR(plan.remove_the_rest(pieces->all));
+  return Pruned{.other_master = find_other_master(*catalog, *catalog->find(own))};
 }
 
 }  // namespace cobnut::archive

@@ -29,8 +29,11 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
   SUBCASE("a piece outlives its history while a successor uses it, wherever a pass ends") {
     History second = archive.add_history(400, 500, &first);
     archive.add_base(second, 450, old);
-    while (archive.removals_left = 1, !prune(archive, second.name, 9000, 1000).ok())
+    for (;;) {
+      archive.removals_left = 1;
+      if (prune(archive, second.name, 9000, 1000).ok()) break;
       CHECK(!list_archive(archive)->has_problems);
+    }
     CHECK(!has(VersionId{first.name, 1}));
     CHECK(has(old));
     CHECK(archive.objects.size() == 4);

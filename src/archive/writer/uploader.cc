@@ -22,9 +22,9 @@ Status Uploader::retry(const std::function<Status()>& attempt) {
 }
 
 Status Uploader::put(const std::string& name, Bytes content) {
-  Status sent = retry([&] { return bucket_.put(name, content); });
-  if (sent.ok()) health_.sent_bytes += content.size();
-  return sent;
+  RETURN_IF_ERROR(retry([&] { return bucket_.put(name, content); }));
+  health_.sent_bytes += content.size();
+  return Ok{};
 }
 
 Result<bool> Uploader::send_piece(FileScanner& scanner, Upload& upload, ArchivedFile& file) {
@@ -39,11 +39,12 @@ Result<bool> Uploader::send_piece(FileScanner& scanner, Upload& upload, Archived
   RETURN_IF_ERROR(bytes);
   const aof::FileHeader& header = scanner.header();
   const int64_t began_us = thread_cpu_us();
-  Status sent = encode_piece(upload.next, {{header.kind, header.number}, offset, *bytes}, object_);
+  const Piece piece{.file = {header.kind, header.number}, .offset = offset, .bytes = *bytes};
+  const Status encoded = encode_piece(upload.next, piece, object_);
   health_.compression_us += static_cast<uint64_t>(thread_cpu_us() - began_us);
   scanner.close();  // An open file would keep its space while the bucket is away.
-  if (sent.ok()) sent = put(upload.next.name(), object_);
-  RETURN_IF_ERROR(sent);
+  RETURN_IF_ERROR(encoded);
+  RETURN_IF_ERROR(put(upload.next.name(), object_));
   upload.next.number++;
   upload.pieces_sent++;
   if (offset + bytes->size() < upload.frames.end) return false;

@@ -34,11 +34,13 @@ class Uploader {
   template <typename Listed>
   Result<Listed> read() {
     Result<Listed> listed = Listed{};
-    const Status done = retry([&] {
+    const Status done = retry([&]() -> Status {
       listed = Listed::read(bucket_);
-      return listed.ok() ? Status(Ok{}) : Error{listed.error()};
+      RETURN_IF_ERROR(listed);
+      return Ok{};
     });
-    return done.ok() ? std::move(listed) : Error{done.error()};
+    RETURN_IF_ERROR(done);
+    return listed;
   }
 
   // Sends the next piece of the scanner's file. True: it has completed `upload.frames`, and `file`
