@@ -14,7 +14,8 @@ namespace cobnut::archive {
 namespace {
 
 constexpr int64_t kStopMostMs = 10'000, kHurriedStopMostMs = 2000;
-constexpr int64_t kNextHistoryLeastMs = 1000, kNextHistoryMostMs = 60'000;  // after a failure
+// After a failure, the pause before the next history doubles within these bounds.
+constexpr int64_t kNextHistoryLeastMs = 1000, kNextHistoryMostMs = 60'000;
 
 std::string address_of(const Options& options) {
   utsname machine{};
@@ -27,7 +28,7 @@ uint64_t seconds_up(int64_t ms) {
   return static_cast<uint64_t>(std::max<int64_t>(ms, 1) + 999) / 1000;
 }
 
-// Empty: the archive has all of this term, which has ended.
+// Returns why a gap follows this history, which has ended. The text is empty if all was sent.
 std::string cause_of_gap(LiveHistory& live, const Status& written) {
   const Progress progress = live.update();
   if (!written.ok()) return written.error();
@@ -83,7 +84,7 @@ void Archiver::begin_history_if_due() {
     health_.recover(Health::kHistory);
     return;
   }
-  // A rewrite may be replacing the file at which the last history has failed.
+  // The next history waits for a rewrite, which may be replacing the file that made the last fail.
   const bool awaits_rewrite = next_history_ms_.load() != 0 && server_.aof.compaction_runs.load();
   if (!obstacle().empty() || awaits_rewrite || monotonic_clock_ms() < next_history_ms_.load())
     return;

@@ -1,5 +1,6 @@
-// The archive as the server sees it. The main thread begins a term whenever this server leads, and
-// the archive's thread writes it as a history. README.md has the rules.
+// Archiver connects the archive to the server. The main thread begins a history whenever this
+// server is a master that serves keys, and the archive's thread sends that history to the bucket.
+// README.md defines the words and the rules.
 #pragma once
 
 #include <atomic>
@@ -20,11 +21,15 @@ class Archiver final : public Archive {
   Archiver(Server& server, aof::AofManager& log, aof::ChangeFeed& feed);
 
   // -- main thread
-  Status start();  // when the data are loaded
-  void tick();     // ten times a second
-  // After the last command. The rest of the log is sent while the server stops.
+  // Starts the archive's thread. REQUIRES: the data are loaded.
+  Status start();
+  // Reads the options again, and begins a history if one is due. Call it ten times a second.
+  void tick();
+  // Ends the history after the last command. The rest of the log is sent while the server stops.
   void begin_stop();
-  void end();  // It waits until that is done, or its time is over. REQUIRES: the log's thread runs.
+  // Waits until that rest is sent, but at most 10 seconds, and then stops the archive's thread.
+  // REQUIRES: the log's thread still runs.
+  void end();
 
   // -- Archive
   ArchiveStats stats() const override;
@@ -32,7 +37,7 @@ class Archiver final : public Archive {
 
  private:
   std::shared_ptr<LiveHistory> live() const;
-  std::string obstacle() const;
+  std::string obstacle() const;  // Returns why no history can begin, or an empty text.
   void begin_history_if_due();
   void run();
   Status write_history(LiveHistory& live);
@@ -40,17 +45,19 @@ class Archiver final : public Archive {
   Server& server_;
   aof::AofManager& log_;
   aof::ChangeFeed& feed_;
-  const Options options_;  // as at the start
+  const Options options_;  // These are the options that the server has started with.
   const std::unique_ptr<Bucket> bucket_;
   Schedule schedule_;
   Health health_;
-  // Monotonic times. The archive has all that this master had acknowledged at the first.
-  std::atomic<int64_t> complete_ms_{0}, next_history_ms_{0};
-  int64_t stop_by_ms_ = 0;
+  // The archive has all that this master had acknowledged at this monotonic time.
+  std::atomic<int64_t> complete_ms_{0};
+  // After a failure, the next history waits for this monotonic time. Otherwise it is 0.
+  std::atomic<int64_t> next_history_ms_{0};
+  int64_t stop_by_ms_ = 0;  // At this monotonic time, end() gives up.
 
   mutable Mutex mutex_;
-  std::shared_ptr<LiveHistory> live_
-      GUARDED_BY(mutex_);  // The main thread sets it, and ours resets it.
+  // The main thread sets the present history. The archive's thread resets it when it is done.
+  std::shared_ptr<LiveHistory> live_ GUARDED_BY(mutex_);
   Worker thread_;
 };
 

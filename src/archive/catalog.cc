@@ -12,7 +12,8 @@ namespace {
 // A master may replace a manifest between the listing and the read.
 constexpr int kCatalogAttempts = 3;
 
-// An earlier version lacks only the newest pieces, which a restore finds by their numbers.
+// If the newest manifest cannot be read, an earlier one serves. That one only fails to count the
+// newest pieces, which a restore finds by their numbers.
 Status read_newest_version(Bucket& bucket, ListedHistory& history) {
   if (history.versions.empty())
     history.problem = missing(kHistoriesPrefix + history.name + ".*").message;
@@ -90,7 +91,8 @@ const ListedHistory* Catalog::find(const std::string& name) const {
   return found == histories.end() ? nullptr : &found->second;
 }
 
-// `inherited_ms` makes this hold also if the successor's clock is behind.
+// If the descendant's clock is behind, its `inherited_ms` shows that it began after the last
+// change.
 const ListedHistory* Catalog::successor_of(const History& history) const {
   for (const auto& [name, other] : histories) {
     const bool was_over = history.changed_ms <= std::max(other.since_ms, other.inherited_ms) ||

@@ -1,4 +1,5 @@
-// What an archive holds: its histories, their bases, and which history succeeds which.
+// A Catalog tells what an archive holds: its histories, their bases, and which history succeeds
+// which. The writer, the pruner and a restore all read the bucket through it.
 #pragma once
 
 #include <cstdint>
@@ -13,18 +14,22 @@
 
 namespace cobnut::archive {
 
+// The newest readable manifest of a history, with the objects that a listing has found for it.
 struct ListedHistory : History {
-  std::set<uint64_t> versions;
+  std::set<uint64_t> versions;  // The bucket has manifests with these numbers.
   std::set<BaseId> bases;
-  bool is_readable = false;  // else only its name and these fields are known
-  std::string problem;       // why its newest version is not the one that was read
+  // If no manifest could be read, `name` is the only field of History that is set.
+  bool is_readable = false;
+  std::string problem;  // It says why the newest manifest could not be read, or it is empty.
 
   bool is_restorable() const { return is_readable && !bases.empty(); }
   bool has_had_base() const { return !bases.empty() || newest_base.number != 0; }
-  int64_t oldest_ms() const { return bases.begin()->time_ms; }  // REQUIRES: is_restorable()
+  // Returns the time of the oldest point that can be restored. REQUIRES: is_restorable()
+  int64_t oldest_ms() const { return bases.begin()->time_ms; }
   bool descends_from(const History& other) const;
-  // The newest base that is not later than this time, or before this flush. nullptr: there is none.
+  // Returns the newest base that is not later than this time, or nullptr.
   const BaseId* base_at(int64_t time_ms) const;
+  // Returns the newest base that precedes this flush, or nullptr.
   const BaseId* base_before(const Flush& flush) const;
 };
 
@@ -32,27 +37,32 @@ struct Catalog {
   static Result<Catalog> read(Bucket& bucket);
 
   const ListedHistory* find(const std::string& name) const;
-  // The first restorable descendant that has replaced it (L5). nullptr: there is none.
+  // Returns the first restorable descendant that has replaced this history, or nullptr. A
+  // descendant replaces it only if it has made no later change, or if its master has stepped down
+  // (L5).
   const ListedHistory* successor_of(const History& history) const;
-  // The end of its span. A successor may know that nothing has changed for longer.
+  // Returns the last time that this history can restore. That may be later than its manifest says,
+  // because the successor knows for how long nothing had changed.
   int64_t end_ms_of(const History& history) const;
 
-  std::map<std::string, ListedHistory> histories;  // so the oldest is first
+  std::map<std::string, ListedHistory> histories;  // The names sort by time.
 };
 
-// The catalogs of all shards by their ids. That of a server outside a cluster has the empty id.
+// Returns the catalog of each shard by its id. A server outside of a cluster has the empty id.
 Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket);
 
 Result<Base> read_base(Bucket& bucket, const BaseId& id);
 
+// The pieces that a listing of the bucket has found.
 struct ListedPieces {
   static Result<ListedPieces> read(Bucket& bucket);
 
-  // A piece that is missing for the span from `base` to the end of its history.
+  // Returns a piece that the bucket lacks, and that a restore from `base` to the end of the history
+  // would need.
   std::optional<PieceId> first_missing(const Base& base, const History& history) const;
 
   PieceSet all;
-  std::map<std::string, uint64_t> bytes;  // by history
+  std::map<std::string, uint64_t> bytes;  // It has the size of each history's pieces, by its name.
 };
 
 }  // namespace cobnut::archive

@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The base's absence may be damage, so the error names it.
+// No base is old enough for the wanted time. One may have been lost, so the error names its object.
 Error explain_lack_of_base(Bucket& bucket, const ListedHistory& history) {
   if (!history.has_had_base())
     return Error{"the history " + history.name + " has no complete base"};
@@ -30,7 +30,7 @@ Error explain_lack_of_base(Bucket& bucket, const ListedHistory& history) {
   return Error{text};
 }
 
-// The lock keeps another restore out, so its file stays.
+// Deletes what an unfinished restore has written. The lock file stays, to keep other restores out.
 void remove_unfinished(const aof::LogDirectory& directory) {
   std::error_code ignored;
   for (fs::directory_iterator at(directory.path(), ignored), end; at != end;
@@ -41,7 +41,7 @@ void remove_unfinished(const aof::LogDirectory& directory) {
   aof::remove_snapshot_mark(directory.path());
 }
 
-// L8
+// The log gets its final name last, so that no server starts with a part of the data (L8).
 Status put_in_place(const aof::LogDirectory& built, const RestoreRequest& request,
                     const Restored& restored) {
   Status done = aof::add_snapshot_mark(built.path());
@@ -63,7 +63,7 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const Rest
   if (!history.problem.empty())
     fprintf(progress, "warning: %s; using the version before\n", history.problem.c_str());
 
-  std::error_code ignored;  // The next step reports it.
+  std::error_code ignored;  // If this fails, opening the directory fails too, and reports it.
   fs::create_directories(request.dir, ignored);
   auto directory = aof::LogDirectory::open(request.dir + "/" + aof::kRestoringName);
   RETURN_IF_ERROR(directory);

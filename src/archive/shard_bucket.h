@@ -1,4 +1,5 @@
-// The archive of one shard of a cluster. Without a shard it is the whole bucket.
+// ShardBucket is the part of a bucket that holds the archive of one shard of a cluster. It puts the
+// shard's prefix before each name. With an empty shard id it is the whole bucket.
 #pragma once
 
 #include <string>
@@ -14,7 +15,8 @@ class ShardBucket final : public Bucket {
   ShardBucket(Bucket& whole, const std::string& shard)
       : whole_(whole), shard_(shard), prefix_(shard_prefix(shard)) {}
 
-  // Lets readers find the shard without a listing of the whole bucket.
+  // Writes the object shards/ID if it is missing. By these objects a restore finds the shards
+  // without a listing of the whole bucket.
   Status announce() {
     const std::string name = kShardsPrefix + shard_;
     if (shard_.empty()) return Ok{};

@@ -1,10 +1,11 @@
-// The syntax that all manifests share. Each line has a key and its fields, quoted as in redis.conf:
+// Manifests, bases and the headers of pieces share one text format. Each line has a key and its
+// fields, which are quoted like the arguments in redis.conf:
 //
 //   cobnut-archive 1 "bases/..."     the format, and the name of the object
 //   KEY FIELD...
-//   sum 1234                         aof::sum_of() all lines before
+//   sum 1234                         the checksum of all lines before, by aof::sum_of()
 //
-// A reader passes over keys and trailing fields that it does not know.
+// A reader ignores keys and trailing fields that it does not know, so later versions may add some.
 #pragma once
 
 #include <concepts>
@@ -23,6 +24,7 @@ namespace cobnut::archive {
 
 constexpr int kArchiveFormat = 1;
 
+// Builds such a text line by line. finish() adds the checksum.
 class ManifestText {
  public:
   explicit ManifestText(Bytes name) { add("cobnut-archive", kArchiveFormat, name); }
@@ -42,11 +44,13 @@ class ManifestText {
   std::string text_;
 };
 
+// Parses one line of such a text, and remembers whether anything in it was malformed.
 class ManifestLine {
  public:
   explicit ManifestLine(std::vector<std::string> words) : words_(std::move(words)) {}
 
-  // Reads the fields if the line has this key. No number is negative.
+  // Reads the fields and returns true if the line has this key and is well formed. A negative
+  // number makes it malformed.
   template <typename... Fields>
   bool read(Bytes key, Fields&... fields) {
     if (words_.empty() || words_[0] != key) return false;
@@ -55,6 +59,7 @@ class ManifestLine {
     if (!is_malformed_) (parse(words_[++index], fields), ...);
     return !is_malformed_;
   }
+  // Marks the line as malformed unless the condition holds, and returns the condition.
   bool require(bool condition) {
     is_malformed_ |= !condition;
     return condition;
@@ -73,10 +78,11 @@ class ManifestLine {
   bool is_malformed_ = false;
 };
 
-// Verifies the text of the object `name`, and visits its lines.
+// Verifies the checksum, the format and the name in the text, and then visits its other lines.
 Status read_manifest(const std::string& name, Bytes text,
                      const std::function<void(ManifestLine&)>& visit);
 
+// These make the errors for an object that is damaged or missing.
 Error damaged(const std::string& name, Bytes why);
 Error missing(const std::string& name);
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kStampBytes = 20, kRandomDigits = 8;
 constexpr size_t kHistoryNameBytes = kStampBytes + 1 + kRandomDigits;
-constexpr size_t kPieceDigits = 9;  // so that a listing has the pieces in their order
+constexpr size_t kPieceDigits = 9;  // Leading zeros make a listing sort the pieces by number.
 
 bool is_hex(Bytes text) { return text.find_first_not_of("0123456789abcdef") == Bytes::npos; }
 
@@ -22,7 +22,8 @@ std::optional<int64_t> time_in(Bytes history) {
   return parse_time(text);
 }
 
-// Takes the parts of a name leniently. The caller then compares the name that they give.
+// Splits a name without checking it. if_named() then accepts the parts only if they give exactly
+// that name again.
 struct NameParts {
   explicit NameParts(Bytes name)
       : history(name.substr(name.find('/') + 1, kHistoryNameBytes)),

@@ -1,5 +1,5 @@
-// The names of an archive's objects. A parser accepts only what its counterpart writes, so other
-// objects in the bucket are never taken for the archive's (L7).
+// These types write and parse the names of an archive's objects. Each parse() accepts only what
+// name() writes, so other objects in the bucket are never taken for the archive's (L7).
 #pragma once
 
 #include <compare>
@@ -14,14 +14,16 @@ namespace cobnut::archive {
 constexpr char kHistoriesPrefix[] = "histories/", kBasesPrefix[] = "bases/";
 constexpr char kDataPrefix[] = "data/", kShardsPrefix[] = "shards/";
 
-// Such as 20270105T140210.123Z-9f3c2a1b, so the names sort by their time.
+// Returns a name such as 20270105T140210.123Z-9f3c2a1b. The time comes first, so names sort by it.
 std::string new_history_name(int64_t unix_ms);
 bool is_history_name(Bytes text);
-int64_t began_ms_of(Bytes history);  // REQUIRES: is_history_name()
+// Returns the Unix time that the name holds. REQUIRES: is_history_name(history)
+int64_t began_ms_of(Bytes history);
 
 bool is_shard_id(Bytes text);
-std::string shard_prefix(const std::string& id);  // An empty id gives the root.
+std::string shard_prefix(const std::string& id);  // An empty id gives an empty prefix.
 
+// Names one version of a history's manifest.
 struct VersionId {
   std::string history;
   uint64_t number = 0;
@@ -32,15 +34,16 @@ struct VersionId {
 
 struct BaseId {
   std::string history;
-  uint64_t number = 0;  // from 1
-  int64_t time_ms = 0;  // No frame of the base is later.
+  uint64_t number = 0;  // The bases of a history count from 1.
+  int64_t time_ms = 0;  // No change in the base is later than this Unix time.
 
   auto operator<=>(const BaseId&) const = default;
   std::string name() const;
   static std::optional<BaseId> parse(Bytes name);
 };
 
-// A history has two series of pieces, each numbered from 1 without a gap.
+// A history has two series of pieces: the stream, and the pieces that only its bases need. Each
+// series is numbered from 1 without a gap.
 struct Series {
   enum class Kind : uint8_t { kStream, kBase };
   std::string history;

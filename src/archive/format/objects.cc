@@ -8,7 +8,8 @@
 namespace cobnut::archive {
 namespace {
 
-constexpr uint32_t kSkippableMagic = 0x184D2A50;  // RFC 8878, and then the frame's size
+// A skippable frame of zstd begins with this number, and then its size (RFC 8878).
+constexpr uint32_t kSkippableMagic = 0x184D2A50;
 constexpr size_t kSkippableHeaderBytes = 2 * sizeof(uint32_t);
 
 std::string text_of(aof::FileName name) { return aof::file_name(name.number, name.kind); }

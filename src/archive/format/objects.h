@@ -1,5 +1,6 @@
-// The three kinds of objects: pieces of the log's files, bases, and the manifests of histories. All
-// times are Unix time. Each error names the object.
+// An archive has three kinds of objects: pieces of the log's files, bases, and the manifests of
+// histories. This file encodes and decodes them. All times are Unix time. Each error names the
+// object.
 #pragma once
 
 #include <cstdint>
@@ -17,18 +18,21 @@ namespace cobnut::archive {
 
 // ---- pieces
 
-// Some bytes of one file: whole frames, or a part of one that is too large. The object has its
-// manifest in a skippable frame of zstd, so `zstd -d` gives just these bytes.
+// A piece holds some bytes of one file: whole frames, or a part of a frame that is too large for
+// one piece. The object keeps `file` and `offset` in a skippable frame of zstd, so `zstd -d` gives
+// just the bytes.
 struct Piece {
-  static constexpr size_t kBytesMax = 9 << 20;  // a file of the usual size fits
+  static constexpr size_t kBytesMax = 9 << 20;  // A log file of the usual size fits into one piece.
   aof::FileName file;
   uint64_t offset = 0;
   Bytes bytes;
 };
 
 Status encode_piece(const PieceId& id, const Piece& piece, std::string& object);
+// The bytes of the result point into `buffer`.
 Result<Piece> decode_piece(const PieceId& id, Bytes object, std::string& buffer);
 
+// A run is `count` pieces of one series with consecutive numbers.
 struct PieceRun {
   PieceId first;
   uint64_t count = 0;
@@ -36,9 +40,9 @@ struct PieceRun {
 
 // ---- bases
 
-// The pieces that hold the bytes from `begin` to `end` of a file. In a base, `begin` is 0.
+// Lists the pieces that hold the bytes from `begin` to `end` of a file. In a base, `begin` is 0.
 struct ArchivedFile {
-  uint64_t salt = 0;
+  uint64_t salt = 0;  // The salt of the file's header tells it from other files of the same name.
   uint64_t begin = 0, end = 0;
   std::vector<PieceRun> runs;
 
@@ -47,12 +51,14 @@ struct ArchivedFile {
 };
 using ArchivedFiles = std::map<aof::FileName, ArchivedFile>;
 
-// An aof::LogCut in the archive.
+// A base lists the files of a complete log, as a start would have found them at one time.
 struct Base {
   ArchivedFiles files;
+  // These describe the log's last compaction, like the fields of aof::FileHeader with these names.
   uint32_t from = 0, marks = 0;
+  // The history's two series continue with these numbers after the base.
   uint64_t next_stream_piece = 1, next_base_piece = 1;
-  int64_t previous_ms = 0;  // the time of the base before, so that an error can name it
+  int64_t previous_ms = 0;  // The previous base had this time. An error names that base by it.
 };
 
 std::string encode_base(const std::string& name, const Base& base);
@@ -60,53 +66,59 @@ Result<Base> decode_base(const std::string& name, Bytes object);
 
 // ---- histories
 
+// Describes a FLUSHALL or FLUSHDB in the stream, so that a restore can stop just before it.
 struct Flush {
   int64_t time_ms = 0;
-  std::optional<uint16_t> db;  // nothing: FLUSHALL
-  aof::LogOffset record;       // where its command, transaction or script begins
-  uint64_t base = 0;           // the number of the last base before it
+  std::optional<uint16_t> db;  // FLUSHALL has no database.
+  aof::LogOffset record;       // Its command, transaction or script begins here.
+  uint64_t base = 0;           // The last base before it has this number.
 };
 
+// From this time on, the master of a shard owned these slots.
 struct SlotChange {
   int64_t time_ms = 0;
-  std::string slots;  // such as "0-5460,6000"
+  std::string slots;  // They are written as in "0-5460,6000".
 };
 
+// Tells why a history has ended. Manifests store these numbers, so their order must stay.
 enum class EndReason : uint8_t {
-  kOpen,  // It goes on, or its server was killed.
-  kStopped,
-  kDemoted,
-  kBroken,  // Its master has made later changes.
+  kOpen,     // The history goes on, or its server was killed.
+  kStopped,  // Its server has shut down.
+  kDemoted,  // Its master has become a replica.
+  kBroken,   // Its master went on, but the history could not follow the later changes.
 };
 
+// This is the content of a history's manifest.
 struct History {
   static constexpr size_t kFlushesMax = 1000, kSlotChangesMax = 256;
   static constexpr uint64_t kVersionsKept = 2;
 
   std::string name, server;
-  int64_t keep_ms = 0;
+  int64_t keep_ms = 0;  // Its master has this archive-keep.
 
-  // The histories from whose data it descends, the newest first. The last began without any.
+  // Its data have passed through these histories, the newest first. The last one had no ancestors.
   std::vector<std::string> ancestors;
-  std::string parent;        // the first of them that was restorable
-  int64_t leaves_ms = 0;     // the time of the first change that the parent lacks
-  int64_t inherited_ms = 0;  // the last change of an ancestor whose clock was ahead
+  std::string parent;     // This is the newest ancestor that was restorable.
+  int64_t leaves_ms = 0;  // The first change that the parent lacks has this time.
+  // If an ancestor's clock was ahead of ours, this is the time of that ancestor's last change.
+  int64_t inherited_ms = 0;
 
-  int64_t since_ms = 0;    // the time of its first base
-  int64_t changed_ms = 0;  // the time of its last change
-  int64_t until_ms = 0;    // It has all that was acknowledged up to then.
+  int64_t since_ms = 0;    // Its first base has this time.
+  int64_t changed_ms = 0;  // Its last change has this time.
+  int64_t until_ms = 0;    // It has every write that was acknowledged up to this time.
   EndReason end_reason = EndReason::kOpen;
 
-  BaseId newest_base;  // Its number is 0 until the first is complete.
-  uint64_t stream_pieces = 0;
-  aof::LogOffset end;  // in the file with the next field as its salt
-  uint64_t end_salt = 0;
+  BaseId newest_base;          // The number is 0 until the first base is complete.
+  uint64_t stream_pieces = 0;  // The stream has at least so many pieces.
+  aof::LogOffset end;          // These pieces hold the log up to here.
+  uint64_t end_salt = 0;  // The file of `end` has this salt, which tells it from other logs' files.
 
   std::vector<Flush> flushes;
   std::vector<SlotChange> slot_changes;
 
   std::string slots_at(int64_t time_ms) const;
-  std::string point_before(const Flush& flush) const;  // an argument of --until
+  // Returns the argument of --until that restores everything before this flush.
+  std::string point_before(const Flush& flush) const;
 };
 
 constexpr Bytes kBeforeFlush = "before-flush-";

@@ -1,4 +1,5 @@
-// aof::sum_of() for a frame whose records may come in several parts.
+// RunningSum computes the checksum of a frame's records when they come in several parts. The result
+// equals aof::sum_of() of all parts together.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ class RunningSum {
     has_parts_ = true;
     XXH3_64bits_update(&state_, part.data(), part.size());
   }
-  // The next call begins another sum.
+  // Adds the last part and returns the checksum. The object is then ready for another frame.
   uint32_t finish(Bytes last_part) {
     if (!has_parts_) return aof::sum_of(last_part);
     add(last_part);

@@ -1,4 +1,5 @@
-// Points in time as operators read and write them. All numbers are Unix time.
+// These functions print and parse times for --list-archive and --until. All numbers are Unix time
+// in milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +10,14 @@
 
 namespace cobnut::archive {
 
-std::string utc_text(int64_t ms);  // 2027-01-05T14:02:10.123Z
+std::string utc_text(int64_t ms);  // It returns a text such as 2027-01-05T14:02:10.123Z.
 
-// "2027-01-05 14:02[:10[.123]]", also with a T, and then "Z", "UTC", "+02:00" or nothing for local
-// time. It refuses a local time that daylight saving skips or repeats.
+// Parses "2027-01-05 14:02[:10[.123]]", which may have a T in place of the blank. A zone may
+// follow: "Z", "UTC" or "+02:00". Without a zone the time is local, and is refused if daylight
+// saving skips or repeats it.
 std::optional<int64_t> parse_time(Bytes text);
 
-// "10m ago", or "10 minutes ago".
+// Parses a text such as "10m ago" or "10 minutes ago", and returns that time.
 std::optional<int64_t> parse_time_ago(Bytes text, int64_t now_ms);
 
 }  // namespace cobnut::archive

@@ -27,8 +27,9 @@ void prefer(Candidates& candidates, Fits fits) {
   if (!fitting.empty()) candidates = fitting;
 }
 
-// Whether an operator has chosen `later` over `earlier`: by restoring older data, or by running it
-// for all of archive-keep. A server that has just come back empty shows no such choice.
+// Returns whether an operator has chosen `later` over `earlier`, either by restoring older data or
+// by running `later` for all of archive-keep. A server that has just come back empty shows no such
+// choice.
 bool outdates(const ListedHistory& later, const ListedHistory& earlier) {
   const bool has_older_data = !later.ancestors.empty() && later.ancestors.back() <= earlier.name;
   return later.since_ms > earlier.until_ms &&
@@ -72,8 +73,9 @@ bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t tim
   });
 }
 
-// ---- the wish
+// ---- the flags of --restore
 
+// Adds the slots of a text such as "0-5460,6000".
 void add_slots(const std::string& text, std::bitset<kSlots>& slots) {
   const char* at = text.c_str();
   while (*at != '\0') {
@@ -133,7 +135,8 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
   return Error{text};
 }
 
-// A client flushes the shards of a cluster in turn. nullptr: this one's turn had not come.
+// A client flushes the shards of a cluster one after another. Returns this shard's part of the
+// flush that another shard saw at `time_ms`, or nullptr if this shard was not flushed by then.
 const Flush* same_flush_in(const History& history, int64_t time_ms) {
   constexpr int64_t kApartMostMs = 60'000;
   const auto distance = [&](const Flush& flush) { return std::abs(flush.time_ms - time_ms); };
@@ -175,7 +178,8 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   return candidates[0];
 }
 
-// A shard keeps its index in a gap, so that no other shard is restored in its place.
+// A shard keeps its number even if the time lies in a gap of its archive, so that no other shard is
+// restored in its place.
 std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
   std::vector<ShardSlots> shards;
   for (const auto& [id, catalog] : catalogs) {
@@ -207,8 +211,8 @@ Status check_all_slots(const Catalogs& catalogs) {
       " slots are in no shard: a master has not archived yet, or its object in shards/ is missing"};
 }
 
-// For the other shards of a cluster, the point before a flush is before their own part of it, or
-// else the millisecond before it.
+// --until may name a flush of one shard while --shard names another. That other shard then stops
+// before its own part of the flush, if that came earlier, and else a millisecond before the flush.
 Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms) {
   Choice choice;
   RETURN_IF_ERROR(read_until(catalogs, wish.until, now_ms, choice));

@@ -1,4 +1,5 @@
-// Decides from which shard, history and base a point in time is restored. It reads no object.
+// These functions decide from which shard, history and base a point in time is restored. They look
+// only at catalogs, and read no object.
 #pragma once
 
 #include <cstdint>
@@ -11,30 +12,36 @@
 
 namespace cobnut::archive {
 
+// This time stands for the newest point, which a restore without --until wants.
 constexpr int64_t kNewestMs = INT64_MAX;
 
-// The history of the master at that time. An error lists the choices, or names the nearest points.
+// Returns the history whose server was the master at that time. If several fit, the error lists
+// them. If none does, it names the nearest points.
 Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms);
 
 struct ShardSlots {
   std::string id, slots;
 };
-// The shards in the order of their first slots at that time. Those without slots come last.
+// Returns the shards in the order of their first slots at that time, by which --shard numbers them.
+// Shards without slots come last.
 std::vector<ShardSlots> shards_at(const std::map<std::string, Catalog>& catalogs, int64_t time_ms);
 
-// An error: some slot has never belonged to any of these shards, so one may be missing.
+// Fails if some slot has never belonged to any of these shards, since a shard may then be missing.
 Status check_all_slots(const std::map<std::string, Catalog>& catalogs);
 
+// Says what a restore fetches. The pointers point into the catalogs.
 struct Choice {
   std::string shard;
   const ListedHistory* history = nullptr;
-  const BaseId* base = nullptr;  // nullptr: the history has none that is old enough
+  const BaseId* base = nullptr;  // It is nullptr if the history has no base that is old enough.
   int64_t time_ms = kNewestMs;
-  std::optional<aof::LogOffset> before;  // the flush, which then decides instead of the time
+  // If this is set, the restore stops before the flush at this offset, and not by `time_ms`.
+  std::optional<aof::LogOffset> before;
 };
 
+// These are the values of --until, --history and --shard. Each is empty if it was not given.
 struct Wish {
-  std::string until, history, shard;  // the flags of these names; empty: not given
+  std::string until, history, shard;
 };
 Result<Choice> choose(const std::map<std::string, Catalog>& catalogs, const Wish& wish,
                       int64_t now_ms);

@@ -1,4 +1,5 @@
-// Fetches a base and the stream after it, one piece at a time, and builds the log from them.
+// download() fetches a base and the stream after it, one piece at a time, and builds a log from
+// them.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +11,8 @@
 
 namespace cobnut::archive {
 
-// Returns the time that the log shows. The archive may end before the chosen time.
+// Returns the Unix time whose data the log holds. That is earlier than the chosen time if the
+// history ends before it.
 Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
                          const aof::LogDirectory& directory, FILE* progress);
 

@@ -106,7 +106,8 @@ Result<Listing> list_once(Bucket& bucket) {
 
 }  // namespace
 
-// A master may prune during the first attempt.
+// An object may seem to be missing because a master has pruned it meanwhile. So a listing with
+// problems is made once more.
 Result<Listing> list_archive(Bucket& bucket) {
   Result<Listing> listing = list_once(bucket);
   return listing.ok() && listing->has_problems ? list_once(bucket) : listing;

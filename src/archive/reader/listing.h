@@ -1,4 +1,5 @@
-// `cobnut --list-archive`: the restorable spans, their flushes, and the gaps between them.
+// list_archive() carries out `cobnut --list-archive`. It lists the spans of time that can be
+// restored, their flushes, and the gaps between them.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +13,9 @@ struct Listing {
   std::string text;
   bool has_problems = false;
 };
-// It finds objects that are missing. Only a restore reads the pieces.
+// The listing reports missing objects as problems. It reads no piece, so it finds no damaged one.
 Result<Listing> list_archive(Bucket& bucket);
 
-std::string size_text(uint64_t bytes);  // "12.3 MB"
+std::string size_text(uint64_t bytes);  // It returns a text such as "12.3 MB".
 
 }  // namespace cobnut::archive

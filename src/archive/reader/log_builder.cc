@@ -109,7 +109,7 @@ Status LogBuilder::begin_frame(Bytes& bytes) {
   return copy_records(bytes);
 }
 
-// The frame gets its header after its last record.
+// A frame's header holds the checksum of its records, so it is written after the last of them.
 Status LogBuilder::copy_records(Bytes& bytes) {
   const Bytes records = take(bytes, frame_left_);
   output_ += records;
@@ -146,7 +146,8 @@ void LogBuilder::write_output() {
   output_.clear();
 }
 
-// The archive of a killed server may end inside a large frame.
+// The archive of a killed server may end inside a large frame. So the file is truncated after its
+// last complete frame.
 void LogBuilder::close_file() {
   if (file_ < 0) return;
   check(ftruncate(file_, static_cast<off_t>(whole_bytes_)) == 0 && fdatasync(file_) == 0);

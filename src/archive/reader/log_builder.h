@@ -1,10 +1,11 @@
-// Turns pieces into the files of a log, and verifies each frame on the way. Its memory is that of
-// one piece, however large a frame is.
+// LogBuilder turns pieces into the files of a log, and verifies each frame on the way. It needs the
+// memory of one piece, however large a frame is.
 //
-// After the base it leaves out the ends of compactions, and each file names the base's compaction.
-// To a start, the later compactions then look like ones that a crash has interrupted: it applies
-// their copies, and needs none of their kept files. The files get new salts, since they differ from
-// their originals.
+// The stream may hold compactions that ended after the base, but not their files N.kept. So the
+// builder drops the frames that mark their ends, and each file's header names the base's
+// compaction. A starting server then takes the later compactions for ones that a crash has
+// interrupted: it applies their copies, and needs none of their files N.kept. The files get new
+// salts, since they differ from their originals.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +21,10 @@ namespace cobnut::archive {
 
 class LogBuilder {
  public:
-  // The log ends before the record at `before`, or else before the first frame after `until_ms`.
+  // Says how the stream is copied. The log ends before the record at `before`, if that is set, and
+  // else before the first frame that is later than `until_ms`.
   struct Stream {
-    uint32_t from = 0, marks = 0;
+    uint32_t from = 0, marks = 0;  // They describe the base's compaction, for the files' headers.
     int64_t until_ms = 0;
     std::optional<aof::LogOffset> before;
   };
@@ -32,17 +34,20 @@ class LogBuilder {
   LogBuilder(const LogBuilder&) = delete;
   LogBuilder& operator=(const LogBuilder&) = delete;
 
+  // Appends a piece to the log. `object` is its name, which an error about damage shows.
   Status add(const std::string& object, const Piece& piece);
-  // Whether the pieces so far end with all of this file.
+  // Returns whether the last piece has completed exactly this file.
   bool has_read(aof::FileName name, const ArchivedFile& file) const;
-  // The next pieces continue the last file. REQUIRES: that is the newest N.log of the base.
+  // Says that the next pieces belong to the stream, and continue the last file.
+  // REQUIRES: the last file was the newest N.log of the base.
   void begin_stream(const Stream& stream) { stream_ = stream; }
-  bool is_done() const { return is_done_; }
-  int64_t newest_ms() const { return newest_ms_; }
+  bool is_done() const { return is_done_; }         // The log has reached the wanted point.
+  int64_t newest_ms() const { return newest_ms_; }  // No copied frame is later than this.
+  // Syncs the last file, and writes the file `newest`, which names it.
   Status finish();
 
  private:
-  // Each takes what it has read off `bytes`. An error tells of damage.
+  // Each of these removes what it has read from the front of `bytes`. An error means damage.
   Status begin_file(aof::FileName name, Bytes& bytes);
   Status begin_frame(Bytes& bytes);
   Status copy_records(Bytes& bytes);
@@ -59,20 +64,20 @@ class LogBuilder {
   bool is_done_ = false;
   int64_t newest_ms_ = 0;
 
-  // the original
+  // -- the archived file that is being read
   aof::FileHeader header_;
-  uint64_t read_ = 0;
+  uint64_t read_ = 0;  // So many of its bytes have been read.
   aof::FrameHeader frame_;
-  uint64_t frame_left_ = 0;
-  bool is_shortened_ = false;  // the frame ends at `before`
+  uint64_t frame_left_ = 0;    // So many bytes of the present frame are still to come.
+  bool is_shortened_ = false;  // The present frame is copied only up to `Stream::before`.
 
-  // the copy
+  // -- the file that is being written
   int file_ = -1;
   uint64_t salt_ = 0;
-  uint64_t written_ = 0;      // `output_` follows
-  uint64_t whole_bytes_ = 0;  // up to the end of the last complete frame
+  uint64_t written_ = 0;      // The file has so many bytes, and `output_` holds the next ones.
+  uint64_t whole_bytes_ = 0;  // The last complete frame ends at this offset.
   std::string output_;
-  Status disk_ = Ok{};
+  Status disk_ = Ok{};  // It keeps the first error of the disk.
 };
 
 }  // namespace cobnut::archive

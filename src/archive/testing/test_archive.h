@@ -1,4 +1,5 @@
-// For tests: a bucket in memory, and histories made by hand. Their times are small numbers.
+// TestArchive is a bucket in memory, for unit tests. It can also make up histories, whose times are
+// small numbers and whose pieces are empty.
 #pragma once
 
 #include <functional>
@@ -32,7 +33,7 @@ struct TestArchive final : Bucket {
   }
   void cancel() override {}
 
-  // It has one base at `since_ms`, and its last change at `until_ms`.
+  // Adds a history that has one base at `since_ms`, and its last change at `until_ms`.
   History add_history(int64_t since_ms, int64_t until_ms, const History* parent = nullptr) {
     History history;
     history.name = history.newest_base.history = new_history_name(since_ms);
@@ -48,7 +49,8 @@ struct TestArchive final : Bucket {
     return history;
   }
 
-  // A base of one piece, which is new unless it is given, and one piece of the stream after it.
+  // Adds a base that lists one piece, and one piece of the stream after it. The base lists `old` if
+  // that is given, and else a new piece. Returns the listed piece.
   PieceId add_base(History& history, int64_t time_ms, const std::optional<PieceId>& old = {}) {
     const uint64_t number = ++history.newest_base.number;
     history.newest_base.time_ms = time_ms;
@@ -70,7 +72,7 @@ struct TestArchive final : Bucket {
   std::map<std::string, std::string> objects;
   std::function<void(const std::string& directory)> before_list;
   std::function<Status(const std::string& name, Bytes content)> before_put;  // It may fail the put.
-  size_t removals_left = SIZE_MAX;
+  size_t removals_left = SIZE_MAX;  // After so many removals, one fails.
 };
 
 }  // namespace cobnut::archive::testing

@@ -15,7 +15,7 @@ namespace cobnut::archive {
 namespace {
 
 constexpr uint64_t kReadStepBytes = 128 << 10;   // A step is scanned while the CPU's cache has it.
-constexpr uint64_t kKeylessBytesMax = 64 << 10;  // No flush or roster is longer.
+constexpr uint64_t kKeylessBytesMax = 64 << 10;  // No flush or group's roster is longer.
 
 bool is_about_group(const Record& command) {
   return command.argv[0] == GroupRecords::kCommand && command.argv.size() > 1 &&
@@ -73,7 +73,8 @@ Result<Bytes> FileScanner::read(uint64_t offset, uint64_t size) {
 Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_max) {
   constexpr uint64_t kHeaderBytes = aof::FrameHeader::kBytes;
   const uint64_t first = std::max<uint64_t>(offset, aof::FileHeader::kBytes);
-  if (!read(offset, first - offset).ok()) return damage_at(offset);  // The buffer begins there.
+  // This read makes the buffer begin at `offset`, where the piece will begin.
+  if (!read(offset, first - offset).ok()) return damage_at(offset);
   Frames found;
   found.end = first;
   while (found.end < size_) {
@@ -103,7 +104,7 @@ Status FileScanner::verify_records(uint64_t begin, const aof::FrameHeader& frame
   }
 }
 
-// It reads only the head of a record with a key.
+// Finds the changes and flushes in a frame. If a record has a key, only its head is read.
 Status FileScanner::scan_records(uint64_t begin, const aof::FrameHeader& frame, Frames& found) {
   uint64_t atomic_from = begin;
   std::vector<Bytes> argv;

@@ -1,5 +1,6 @@
-// Reads a file of the log through a buffer of one piece, however large its frames are. It verifies
-// each frame, so that no damage reaches the archive, and finds the flushes. Owner: one thread.
+// FileScanner reads a file of the log through a buffer of the size of one piece, however large the
+// frames are. It verifies each frame, so that no damage reaches the archive. It also finds the
+// commands FLUSHALL and FLUSHDB. Owner: one thread.
 #pragma once
 
 #include <cstdint>
@@ -13,10 +14,11 @@ namespace cobnut::archive {
 
 class FileScanner {
  public:
-  // What some frames hold. A copy is no change, and neither is a record about the group.
+  // Sums up the frames that a scan has read. A compaction's copies do not count as changes. Neither
+  // do checkpoints, nor group records other than those of search indexes.
   struct Frames {
-    uint64_t end = 0;
-    int64_t changed_ms = 0;  // the time of the latest change; 0: there is none
+    uint64_t end = 0;        // The last frame ends at this offset.
+    int64_t changed_ms = 0;  // The latest change has this Unix time. It is 0 without a change.
     std::vector<Flush> flushes;
   };
 
@@ -25,7 +27,8 @@ class FileScanner {
   FileScanner(const FileScanner&) = delete;
   FileScanner& operator=(const FileScanner&) = delete;
 
-  // The file counts up to `size_max`.
+  // If `size_max` is given, the scanner takes it for the size of the file, and scans no later
+  // frame.
   Status open(aof::LogTail& tail, aof::FileName name, uint64_t size_max = UINT64_MAX);
   void close();
   const aof::FileHeader& header() const { return header_; }
@@ -33,7 +36,7 @@ class FileScanner {
 
   // Scans the frames from `offset` on that fit into `bytes_max`, and at least one if there is any.
   Result<Frames> scan(uint64_t offset, uint64_t bytes_max = Piece::kBytesMax);
-  // The bytes stay until the next call. REQUIRES: size <= Piece::kBytesMax
+  // The returned bytes are valid until the next call. REQUIRES: size <= Piece::kBytesMax
   Result<Bytes> read(uint64_t offset, uint64_t size);
   bool has_found_damage() const { return has_found_damage_; }
 
@@ -48,7 +51,7 @@ class FileScanner {
   aof::FileHeader header_;
   uint64_t size_ = 0;
   std::string buffer_;
-  uint64_t buffer_begin_ = 0, buffer_end_ = 0;  // offsets in the file
+  uint64_t buffer_begin_ = 0, buffer_end_ = 0;  // The buffer holds the file between these offsets.
   bool has_found_damage_ = false;
 };
 

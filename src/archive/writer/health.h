@@ -1,4 +1,5 @@
-// The errors and counters of the archive's threads, for INFO and the server log (L9). Any thread.
+// Health collects the errors and counters of the archive's threads, for INFO and the server log.
+// Any thread.
 #pragma once
 
 #include <array>
@@ -12,11 +13,14 @@ namespace cobnut::archive {
 
 class Health {
  public:
-  // Each source has one error at a time, and the first that has one is shown.
+  // An error comes from a request that is being retried, from a history that was given up, or from
+  // the pruner. Each source keeps its latest error.
   enum Source : uint8_t { kTransfer, kHistory, kPruning, kSources };
 
-  void fail(Source source, const std::string& error);  // It logs a lasting one once a minute.
+  // Notes an error. While a source keeps failing, it is logged once a minute.
+  void fail(Source source, const std::string& error);
   void recover(Source source);
+  // Returns the error of the first source that has one, or an empty text.
   std::string error() const;
 
   std::atomic<uint64_t> sent_bytes{0}, bases{0}, errors{0}, gaps{0}, compression_us{0};
@@ -24,7 +28,7 @@ class Health {
  private:
   struct Failure {
     std::string error;
-    int64_t logs_from_ms = 0;  // monotonic
+    int64_t logs_from_ms = 0;  // No error is logged before this monotonic time.
   };
 
   mutable Mutex mutex_;

@@ -3,20 +3,19 @@
 //
 // The history passes through these phases. An error leads from any of them to kEnded (L9).
 //
-//   kStarting ------------------------------------------------------------------+
-//      | the first base is acknowledged                 the history ends        |
+//   kStarting ------- the history ends at the server ---------------------------+
+//      | the first base is acknowledged                                         |
 //      v                                                                        |
 //   kOpening                                                                    |
-//      | the manifest names the parent                                          |
+//      | the manifest is written, and names the parent                          |
 //      v                                                                        |
-//   kFirstBase -----------------------------------------------------------------+
-//      | that base is complete         the history ends, except by a shutdown   |
+//   kFirstBase ------ the history ends at the server, but not by a shutdown ----+
+//      | the first base is complete                                             |
 //      v                                                                        |
 //   kRestorable                                                                 |
 //      | the history ends at the server                                         |
 //      v                                                                        v
-//   kDraining -------------------------------------------------------------> kEnded
-//                the stream has all that was acknowledged
+//   kDraining ------- the stream has all that was acknowledged -------------> kEnded
 //
 // From kFirstBase on, the writer works in rounds. A round sends at most one piece of the stream and
 // one of a base, so that neither holds up the other. Each of the two has phases of its own:

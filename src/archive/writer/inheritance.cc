@@ -15,8 +15,9 @@ namespace {
 
 constexpr char kSentName[] = "sent";
 
-// The parent's own log has the place where it ends. Another server's log can only be compared by
-// time. Returns 0 if compactions have removed the answer.
+// Returns the time of the first change in this log that the parent lacks. If the parent was sent
+// from this very log, the search begins at its last offset. Another server's log can only be
+// compared by time. The result is 0 if compactions have removed the files that could tell.
 int64_t first_change_after(const History& parent, const aof::LogCut& first_base,
                            aof::LogTail& tail) {
   FileScanner scanner;

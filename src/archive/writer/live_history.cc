@@ -39,7 +39,8 @@ std::vector<std::string> ancestors_in_data(Server& server) {
   return names;
 }
 
-// At its limit, the list loses the state that has lasted shortest.
+// When the list is full, it drops the entry that was valid for the shortest time. The first and the
+// last entry always stay.
 void add_slot_change(std::vector<SlotChange>& changes, SlotChange change) {
   changes.push_back(std::move(change));
   if (changes.size() <= History::kSlotChangesMax) return;

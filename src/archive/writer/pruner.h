@@ -1,5 +1,5 @@
-// Prunes from time to time while a term lasts. It has a thread and a child of its own, since a long
-// listing must not hold up the stream.
+// Pruner deletes old objects from time to time, as long as a history lasts. It has its own thread
+// and its own child process for the bucket, since a long listing must not hold up the stream.
 #pragma once
 
 #include <memory>
@@ -22,7 +22,9 @@ class Pruner {
   Pruner& operator=(const Pruner&) = delete;
 
   Status start();
-  Status check_own_objects() const;  // An error: the term's newest point is damaged.
+  // Fails if the last pass has found that this history's newest point cannot be restored. Any
+  // thread.
+  Status check_own_objects() const;
 
  private:
   void run();

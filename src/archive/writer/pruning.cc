@@ -12,8 +12,10 @@
 namespace cobnut::archive {
 namespace {
 
+// Collects what one pass deletes and what it must keep, before anything is deleted.
 struct PrunePlan {
-  // Whether nothing of it is needed. One without a base may still be sending its first.
+  // Returns whether the whole history can go. If it has neither a base nor a successor, it stays
+  // for at least a day, since its master may still be sending the first base.
   bool has_expired(const ListedHistory& history) const {
     if (!history.is_readable) return false;
     const ListedHistory* const successor = catalog.successor_of(history);
@@ -25,13 +27,15 @@ struct PrunePlan {
     return now_ms - std::max(successor->since_ms, history.until_ms) > keep_ms_of(history);
   }
 
+  // Keeps the pieces of this base, and all that the history has sent or will send after it (L6).
   void keep_from(const std::string& history, const Base& base) {
     needed.add(base.files);
     needed.add_from({{history, Series::Kind::kStream}, base.next_stream_piece});
     needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
   }
 
-  // A history may be another master's, who wants to keep it for longer.
+  // Another master's history stays for the longer of its archive-keep and ours. Ours alone counts
+  // for our own history, and for its ancestors that have ended and have a successor.
   int64_t keep_ms_of(const ListedHistory& history) const {
     const bool is_over = history.end_reason != EndReason::kOpen && catalog.successor_of(history) &&
                          catalog.find(own)->descends_from(history);
@@ -92,7 +96,8 @@ struct PrunePlan {
     return Ok{};
   }
 
-  // A history that has begun since the catalog may have pieces in the listing (L3).
+  // A history may have begun after the catalog was read, and before the pieces were listed. Its
+  // manifest precedes its pieces (L3), so a second listing of the manifests finds it.
   Status add_newcomers() {
     return bucket.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
       const std::optional<VersionId> id = VersionId::parse(name);
@@ -119,11 +124,12 @@ struct PrunePlan {
   const Catalog& catalog;
   const std::string& own;
   int64_t now_ms, keep_ms;
-  std::vector<std::string> manifests = {};  // to remove, in this order
+  std::vector<std::string> manifests = {};  // These bases and manifests are deleted, in this order.
   PieceSet needed = {};
 };
 
-// A lifecycle rule, or an operator, may have deleted objects.
+// Checks that the bucket has all objects of the history's newest point. A lifecycle rule or an
+// operator may have deleted some.
 Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
                                   const ListedPieces& pieces) {
   if (history == nullptr || history->versions.empty() || history->bases.empty())

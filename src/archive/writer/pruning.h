@@ -1,5 +1,5 @@
-// Deletes the objects that no restorable point needs (L6). It may run beside the writers of any
-// histories, and may be interrupted anywhere.
+// prune() deletes the objects that no point within archive-keep needs (L6). It may run while any
+// masters write their histories, and it may be interrupted anywhere.
 #pragma once
 
 #include <cstdint>
@@ -10,13 +10,15 @@
 namespace cobnut::archive {
 
 struct Pruned {
-  // Why the newest point of the caller's own history cannot be restored. Then nothing was deleted.
+  // If the newest point of the caller's own history cannot be restored, this says why, and nothing
+  // was deleted.
   std::string own_damage;
-  // The server of a later history, which a restore might take for the successor of the caller.
+  // If another server has begun a history after the caller's last change, this names that server. A
+  // restore might take its history for the successor of the caller's (L5).
   std::string other_master;
 };
 
-// REQUIRES: the history `own` has had a complete base.
+// `own` names the caller's history, which is never deleted. REQUIRES: it has had a complete base.
 Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int64_t keep_ms);
 
 }  // namespace cobnut::archive

@@ -1,5 +1,6 @@
-// Sends the objects of one history. It repeats a transfer until that succeeds, with the same bytes
-// (L2). So an error of any function here ends the history. Owner: the archive's thread.
+// Uploader sends the objects of one history. It repeats a failed transfer, with the same bytes
+// (L2), until the transfer succeeds. So it returns only errors that a retry cannot cure, and these
+// end the history (L9). Owner: the archive's thread.
 #pragma once
 
 #include <cstdint>
@@ -12,25 +13,26 @@
 
 namespace cobnut::archive {
 
-// One series of pieces, and the file that it is at.
+// Tells how far one series of pieces is sent: the stream, or the pieces of the bases.
 struct Upload {
   PieceId next;
-  // Frames that are verified, and are being sent. Only a large one takes several pieces.
+  // These frames are verified, and are being sent. Only a single large frame takes several pieces.
   FileScanner::Frames frames;
-  uint64_t pieces_sent = 0;
+  uint64_t pieces_sent = 0;  // So many pieces of `frames` are sent.
 };
 
 class Uploader {
  public:
-  // Sleeps for up to so many milliseconds. An error: the history is to be given up.
+  // A Pause sleeps for up to so many milliseconds. It fails if the history must be given up.
   using Pause = std::function<Status(int64_t)>;
 
   Uploader(Bucket& bucket, Health& health, Pause pause)
       : bucket_(bucket), health_(health), pause_(std::move(pause)) {}
 
+  // Repeats the attempt, with growing pauses, until it succeeds or a pause fails.
   Status retry(const std::function<Status()>& attempt);
   Status put(const std::string& name, Bytes content);
-  // Reads a Catalog or ListedPieces.
+  // Reads a Catalog or ListedPieces from the bucket, and retries until that succeeds.
   template <typename Listed>
   Result<Listed> read() {
     Result<Listed> listed = Listed{};
@@ -43,15 +45,15 @@ class Uploader {
     return listed;
   }
 
-  // Sends the next piece of the scanner's file. True: it has completed `upload.frames`, and `file`
-  // has grown by them.
+  // Sends the next piece of the scanner's file, and closes the scanner. Returns true if the piece
+  // has completed `upload.frames`. Only then are their pieces added to `file`.
   Result<bool> send_piece(FileScanner& scanner, Upload& upload, ArchivedFile& file);
 
  private:
   Bucket& bucket_;
   Health& health_;
   const Pause pause_;
-  std::string object_;
+  std::string object_;  // Each piece is encoded into this buffer.
 };
 
 }  // namespace cobnut::archive
