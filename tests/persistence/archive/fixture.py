@@ -36,8 +36,8 @@ def assert_same(found: Contents, wanted: Contents, what: object) -> None:
 
 
 class ArchiveFixture(LogFixture):
-    def __init__(self, binary: str, folder: str, samples: int) -> None:
-        super().__init__(binary, folder, "", samples)
+    def __init__(self, binary: str, folder: str, old_binary: str, samples: int) -> None:
+        super().__init__(binary, folder, old_binary, samples)
         self.volume, self.mount = pathlib.Path(folder, "volume"), pathlib.Path(folder, "mount")
         self.volume.mkdir()
         self.mount.symlink_to(self.volume)
@@ -126,9 +126,9 @@ class ArchiveFixture(LogFixture):
         shutil.rmtree(self.target.folder, ignore_errors=True)
 
     def try_restore(self, *flags: object, zone: str = "UTC") -> subprocess.CompletedProcess[str]:
-        """After a success `target` runs with the data. A failure must leave none."""
+        """The program of `target` restores. After a success it runs with the data. A failure must leave none."""
         self.clear_target()
-        run = archive.try_restore(self.binary, self.url, self.target.folder, *flags, environment={"TZ": zone})
+        run = archive.try_restore(self.target.program, self.url, self.target.folder, *flags, environment={"TZ": zone})
         if run.returncode == 0:
             self.target.restart(self.target.kill).close()
         else:

@@ -1,4 +1,4 @@
-"""Several servers with one archive: replicas, groups, rivals and the shards of a cluster."""
+"""Several servers with one archive: replicas, groups, two masters at once, and the shards of a cluster."""
 import contextlib
 from pathlib import Path
 
