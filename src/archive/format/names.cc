@@ -11,16 +11,19 @@ namespace {
 
 constexpr size_t kStampBytes = 20, kRandomDigits = 8;
 constexpr size_t kHistoryNameBytes = kStampBytes + 1 + kRandomDigits;
-constexpr size_t kPieceDigits = 9;  // so that a listing has the pieces in their order
+constexpr size_t kPieceDigits = 9;  // Leading zeros make a listing sort the pieces by number.
 
 bool is_hex(Bytes text) { return text.find_first_not_of("0123456789abcdef") == Bytes::npos; }
 
 std::optional<int64_t> time_in(Bytes history) {
   std::string text(history.substr(0, kStampBytes));
-  return parse_time(text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-"));
+  // This turns 20270105T140210.123Z into 2027-01-05T14:02:10.123Z, beginning at the right.
+  text.insert(13, ":").insert(11, ":").insert(6, "-").insert(4, "-");
+  return parse_time(text);
 }
 
-// Takes the parts of a name leniently. The caller then compares the name that they give.
+// Splits a name without checking it. if_named() then accepts the parts only if they give exactly
+// that name again.
 struct NameParts {
   explicit NameParts(Bytes name)
       : history(name.substr(name.find('/') + 1, kHistoryNameBytes)),
