@@ -45,7 +45,10 @@ class FakeDatabase {
   std::string take_log() { return std::exchange(log_, {}); }
 
   std::string claim_reply = "+FREE";
-  bool is_tree = false;  // The field x of its table refers to another row, with a cascade.
+  // MGET and SCAN read these rows. No batch changes them.
+  std::map<std::string, std::string> rows = {{"m:a", "row"}};
+  std::string failing_command;  // Each MGET or SCAN gets an error while this names it.
+  bool is_tree = false;         // The field x of its table refers to another row, with a cascade.
   // Sees the writes of each batch, and returns the reply to it. Empty: the batch is stored.
   std::function<std::string(const std::string&)> on_batch = [](const std::string&) { return ""; };
   std::atomic<int> pings{0}, batches{0};
@@ -93,9 +96,12 @@ class FakeDatabase {
       return "+QUEUED";
     }
     if (command == "EXEC") return commit();
-    if (command == "CLAIM" || command == "FENCE" || command == "MGET") note(command);
+    if (command == "CLAIM" || command == "FENCE" || command == "MGET" || command == "SCAN")
+      note(command);
+    if (command == failing_command) return "-FAILED cause";
     if (command == "CLAIM") return claim_reply;
-    if (command == "MGET") return "*1\r\n$3\r\nrow";
+    if (command == "MGET") return values_of(argv.subspan(1));
+    if (command == "SCAN") return page_after(argv[1].text);
     if (command == "PEXPIRETIME") return ":-1";
     if (command == "COLUMNS") return "*2\r\n$1\r\nx\r\n$1\r\ny";
     if (command == "CATALOG") return catalog();
@@ -108,6 +114,32 @@ class FakeDatabase {
       pings.notify_all();
     }
     return "+OK";
+  }
+
+  static std::string bulk(const std::string& text) {
+    return "\r\n$" + std::to_string(text.size()) + "\r\n" + text;
+  }
+
+  std::string values_of(std::span<const ParsedReply> keys) const {
+    std::string reply = "*" + std::to_string(keys.size());
+    for (const ParsedReply& key : keys) {
+      const auto row = rows.find(std::string(key.text));
+      reply += row != rows.end() ? bulk(row->second) : "\r\n$-1";
+    }
+    return reply;
+  }
+
+  // A page has two keys, and its last key is the cursor for the next page.
+  std::string page_after(Bytes cursor) const {
+    auto row = cursor == "0" ? rows.begin() : rows.upper_bound(std::string(cursor));
+    std::string keys, last_key;
+    int count = 0;
+    for (; row != rows.end() && count < 2; ++row) {
+      last_key = row->first;
+      keys += bulk(last_key);
+      count++;
+    }
+    return "*2" + bulk(row == rows.end() ? "0" : last_key) + "\r\n*" + std::to_string(count) + keys;
   }
 
   std::string catalog() const {
