@@ -2,6 +2,7 @@
 // noted. Times are monotonic.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -25,6 +26,9 @@ struct MapWriter {
   bool is_through() const { return store.source.write == StoreWrite::kThrough; }
   const OutboxUsage& usage() const { return context.server.stores.outbox_of(number); }
   int64_t unsent_keys() const { return usage().keys.load() - usage().set_aside.load(); }
+  void update_oldest_ms(int64_t now_ms) {
+    oldest_ms.store(unsent_keys() == 0 ? INT64_MAX : std::min(oldest_ms.load(), now_ms));
+  }
 
   StoreContext& context;
   Store& store = context.store;

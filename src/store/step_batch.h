@@ -24,6 +24,7 @@ struct SentStep {
   RowWriteResult result;
   bool is_judged = false;  // it has passed, or has failed by itself
 
+  bool has_passed() const { return !result.failed; }
   bool is_delete() const { return change != nullptr && change->kind == RowChange::Kind::kDelete; }
   // nullptr: the step has left the outbox, or has moved.
   const Outbox::Placed* find_in(const Shard& shard) const {

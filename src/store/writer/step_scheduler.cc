@@ -1,0 +1,129 @@
+#include "store/writer/step_scheduler.h"
+
+#include <algorithm>
+
+namespace cobnut::store {
+namespace {
+
+// Steps can leave an outbox, or come back with their slot, without a new sequence number. A review
+// finds such differences between the queue and the outboxes.
+constexpr int64_t kReviewEveryMs = 1000;
+
+bool is_outbox_half_full(const MapWriter& map) {
+  const LiveTuning& tuning = map.store.tuning;
+  return 2 * map.usage().steps.load() >= tuning.queue_keys.load() ||
+         2 * map.usage().bytes.load() >= tuning.queue_bytes.load();
+}
+
+}  // namespace
+
+std::vector<ChangeQueue::Item> StepScheduler::choose(uint64_t role_epoch, int64_t now_ms) {
+  for (MapWriter* map : writer_.maps) {
+    admit_map(*map, role_epoch, now_ms);
+    advance_due_steps(*map, now_ms);
+  }
+  const bool is_review = now_ms - reviewed_ms_ >= kReviewEveryMs;
+  if (is_review) {
+    reviewed_ms_ = now_ms;
+    scanner_.forget_dropped_steps(role_epoch);
+  }
+  ChangeQueue::Progress progress{.scanned = scanner_.scanned_number(),
+                                 .others_tried = UINT64_MAX,
+                                 .recovered_writes = server_.stores.recovered_writes.load()};
+  publish_fronts(progress.scanned, is_review);
+  if (queue_.has_troubles()) progress.others_tried = number_tried_by_all();
+
+  queue_.begin_round();
+  std::vector<ChangeQueue::Item> items = take_turn(progress, now_ms);
+  if (items.empty()) items = take_turn(progress, now_ms);
+  return items;
+}
+
+// A map may send if its session is ready, and it does not pause after a failed batch.
+void StepScheduler::admit_map(MapWriter& map, uint64_t role_epoch, int64_t now_ms) {
+  ChangeQueue::MapState& state = queue_.maps[map.number];
+  if (!map.session.is_open()) state.is_open = false;
+  if (!state.is_open) return;
+  // The writer has fenced before it sends anything (O7).
+  ASSERT_EQ(map.store.progress.fenced_role_epoch.load(), role_epoch);
+  if (map.known_session != map.session.number()) {
+    map.known_session = map.session.number();
+    map.has_answered_entries = true;
+    map.due_ms = 0;
+  } else if (map.unsent_keys() == 0) {
+    map.due_ms = now_ms;
+  }
+  if (map.has_answered_entries) writer_.settlement.settle_answered(map, role_epoch);
+  if (now_ms < map.paused_until_ms) state.is_open = false;
+}
+
+// New steps wait for write-delay, so that many changes of a key make one write.
+void StepScheduler::advance_due_steps(MapWriter& map, int64_t now_ms) {
+  ChangeQueue::MapState& state = queue_.maps[map.number];
+  const bool has_delay = !map.is_through() && !server_.stores.drains();
+  const int64_t delay_ms = has_delay ? map.store.tuning.write_delay_ms.load() : 0;
+  state.is_sql = map.store.source.is_sql();
+  state.delete_delay_ms = state.is_sql ? delay_ms : 0;
+
+  const bool is_hurried = map.due_ms == 0;
+  const bool has_waited = now_ms - map.due_ms >= delay_ms || is_outbox_half_full(map);
+  const bool has_new_steps = state.due < scanner_.newest_number();
+  if (is_hurried || (has_waited && has_new_steps)) {
+    state.due = scanner_.newest_number();
+    map.due_ms = now_ms;
+    map.period++;
+  }
+}
+
+// Tells other threads how far each map has come. A review also repairs the queue for a map that has
+// no pending step in it.
+void StepScheduler::publish_fronts(uint64_t scanned_number, bool is_review) {
+  const auto fronts = queue_.fronts();
+  for (MapWriter* map : writer_.maps) {
+    const ChangeQueue::Front& front = fronts[map->number];
+    map->store.progress.tried_number.store(std::min(front.untried - 1, scanned_number));
+    const bool has_pending_step = front.since_ms != INT64_MAX;
+    if (has_pending_step) {
+      map->oldest_ms.store(front.since_ms);
+    } else if (is_review) {
+      // The queue may still have refused steps that an operator has dropped.
+      if (map->usage().keys.load() == 0) queue_.remove_map(map->number);
+      // The queue lacks the steps of a slot that has left and has come back.
+      if (map->unsent_keys() > 0) scanner_.rewind();
+    }
+  }
+}
+
+// Returns the sequence number up to which all maps of the server, also those of other writers, have
+// tried their changes.
+uint64_t StepScheduler::number_tried_by_all() const {
+  uint64_t number = UINT64_MAX;
+  for (const StorePointer& store : server_.stores.all()) {
+    const OutboxUsage& usage = server_.stores.outbox_of(server_.maps.table()->find(store->name));
+    if (usage.keys.load() > usage.set_aside.load())
+      number = std::min(number, store->progress.tried_number.load());
+  }
+  return number;
+}
+
+// Retries and new steps take turns, so that neither can hold up the other.
+std::vector<ChangeQueue::Item> StepScheduler::take_turn(const ChangeQueue::Progress& progress,
+                                                        int64_t now_ms) {
+  const bool takes_retry = is_turn_of_retries_;
+  is_turn_of_retries_ = !takes_retry;
+  if (takes_retry) return queue_.take_retry(progress, now_ms);
+  return queue_.take_new(writer_.batch_size.keys(), now_ms);
+}
+
+int64_t StepScheduler::sleep_ms(int64_t now_ms) const {
+  const int64_t longest_ms = writer_.slow_write ? kWriterSoonMs : kWriterSleepMs;
+  int64_t least_ms = std::min(queue_.next_ms() - now_ms, longest_ms);
+  for (const MapWriter* map : writer_.maps) {
+    if (!map->is_through())
+      least_ms = std::min(least_ms, map->store.tuning.write_delay_ms.load() / 4);
+    if (map->paused_until_ms > now_ms) least_ms = std::min(least_ms, map->paused_until_ms - now_ms);
+  }
+  return std::max<int64_t>(least_ms, 1);
+}
+
+}  // namespace cobnut::store
