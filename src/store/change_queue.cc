@@ -47,17 +47,23 @@ void ChangeQueue::add(Item item) {
   Item& added = items_.emplace(item.id, std::move(item)).first->second;
   if (added.is_held || added.is_aside) held_.insert(added.id);
   if (added.is_aside) return;
-  if (!added.is_through) return void(lanes_[added.lane()].emplace(place_of(added), &added));
+  if (!added.is_through) {
+    lanes_[added.lane()].emplace(place_of(added), &added);
+    return;
+  }
   std::vector<Item*>& request = requests_[added.unit];
   request.insert(std::ranges::upper_bound(request, added.order, {}, &Item::order), &added);
 }
 
 void ChangeQueue::unlink(const Item& item) {
-  if (!item.is_through) return void(lanes_[item.lane()].erase(place_of(item)));
+  if (!item.is_through) {
+    lanes_[item.lane()].erase(place_of(item));
+    return;
+  }
   const auto request = requests_.find(item.unit);
-  if (request != requests_.end() && std::erase(request->second, &item) > 0 &&
-      request->second.empty())
-    requests_.erase(request);
+  if (request == requests_.end()) return;
+  const bool was_linked = std::erase(request->second, &item) > 0;
+  if (was_linked && request->second.empty()) requests_.erase(request);
 }
 
 void ChangeQueue::remove(uint64_t id) {
@@ -138,12 +144,15 @@ void ChangeQueue::hurry() {
   for (const auto& [unit, items] : requests_) {
     for (const Item* item : items) hurry_for(item->lane(), item->order);
   }
-  for (bool goes_on = true; std::exchange(goes_on, false);) {
+  bool has_hurried = true;
+  while (has_hurried) {
+    has_hurried = false;
     for (size_t lane = 0; lane < kLanes; lane++) {
       const auto after =
           lanes_[lane].upper_bound(static_cast<int64_t>(maps[lane / kLanesOfMap].due));
-      if (after != lanes_[lane].begin())
-        goes_on |= hurry_for(lane, std::prev(after)->second->order);
+      if (after == lanes_[lane].begin()) continue;
+      const Item& last_due = *std::prev(after)->second;
+      if (hurry_for(lane, last_due.order)) has_hurried = true;
     }
   }
 }
@@ -214,7 +223,8 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t n
   if (!requests.empty()) cursors.emplace_back(requests.begin(), requests.end());
 
   std::vector<Item> batch;
-  for (size_t bytes = 0; !cursors.empty() && bytes < kBatchBytes;) {
+  size_t bytes = 0;
+  while (!cursors.empty() && bytes < kBatchBytes) {
     const auto next =
         std::ranges::min_element(cursors, {}, [](auto& at) { return at.first->first; });
     Item* const last = next->first->second;
@@ -224,7 +234,8 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t n
                                  [&](Item* item) { return (this->*waits)(*item, walk, now_ms); });
     };
     const bool ends_lane = any_step(&ChangeQueue::holds_up_lane);
-    if (++next->first == next->second || (ends_lane && !last->is_through)) cursors.erase(next);
+    ++next->first;
+    if (next->first == next->second || (ends_lane && !last->is_through)) cursors.erase(next);
     if (ends_lane || troubles_.contains(last->unit) || any_step(&ChangeQueue::waits_in_walk)) {
       if (!last->is_through) walk.passed.set(last->lane());
       continue;
@@ -288,11 +299,15 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress,
   std::vector<Item*> best, hopeless;
   std::tuple<bool, uint32_t, uint64_t> best_rank;
   uint64_t first_hopeful = UINT64_MAX;  // the first refused write with another try to come
-  for (auto at = troubles_.begin(); at != troubles_.end();) {
+  auto at = troubles_.begin();
+  while (at != troubles_.end()) {
     const auto& [unit, trouble] = *at;
     std::vector<Item*> items = items_of(unit);
-    at = items.empty() ? troubles_.erase(at) : std::next(at);
-    if (items.empty()) continue;
+    if (items.empty()) {
+      at = troubles_.erase(at);
+      continue;
+    }
+    ++at;
     const RetryState& state = trouble.retry_state;
     const bool is_refused = trouble.horizon && !trouble.is_doomed;
     const bool has_hope = state.failures < 2 || state.recovered_writes != progress.recovered_writes;
@@ -355,7 +370,10 @@ std::array<ChangeQueue::Front, kMapNumbers> ChangeQueue::fronts() const {
     return true;
   };
   for (const Lane& lane : lanes_) {
-    for (auto at = lane.begin(); at != lane.end() && !note(*at->second);) ++at;
+    for (const auto& [place, item] : lane) {
+      const bool is_untried = note(*item);
+      if (is_untried) break;
+    }
   }
   for (const auto& [unit, items] : requests_) {
     for (const Item* item : items) note(*item);

@@ -93,7 +93,11 @@ MaybeStoreFailure RedisStore::complete(std::span<const Loaded> loaded, bool has_
     const std::string count = to_text(texts.size() / 2);
     std::vector<Bytes> argv = {"HPEXPIRETIME", key, "FIELDS", count};
     for (size_t i = 0; i < texts.size(); i += 2) argv.push_back(texts[i]);
-    has_hashes ? link_.add(argv) : add({"TYPE", key});
+    if (has_hashes) {
+      link_.add(argv);
+    } else {
+      add({"TYPE", key});
+    }
   }
   if (MaybeStoreFailure failed = link_.talk(&replies)) return failed;
   for (size_t i = 0; i < loaded.size(); i++) {

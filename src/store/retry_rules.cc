@@ -15,7 +15,8 @@ constexpr int64_t kPatientLockMs = 100, kHastyLockMs = 1;
 
 RetryDecision decide_retry(RetryState retry_state, const WriteAttempt& attempt) {
   using Kind = StoreFailure::Kind;
-  if (retry_state.failures++ == 0) {
+  retry_state.failures++;
+  if (retry_state.failures == 1) {
     retry_state.first_ms = attempt.now_ms;
     retry_state.first_period = attempt.period;
   }
@@ -31,10 +32,12 @@ RetryDecision decide_retry(RetryState retry_state, const WriteAttempt& attempt) 
 int64_t pause_after(const StoreFailure& failure, bool is_key_specific, uint32_t& failed_batches) {
   constexpr uint32_t kFailedBatchesMax = 16;
   constexpr int64_t kPauseMs = 100, kSlowDownMostMs = 1000;
-  if (failure.kind != StoreFailure::Kind::kSlowDown)
-    return !is_key_specific && ++failed_batches >= kFailedBatchesMax ? kPauseMs : 0;
-  const int64_t own_ms = std::min(back_off_ms(++failed_batches), kSlowDownMostMs);
-  return failure.wait_ms > 0 ? failure.wait_ms : own_ms;
+  const bool asks_to_slow_down = failure.kind == StoreFailure::Kind::kSlowDown;
+  if (is_key_specific && !asks_to_slow_down) return 0;
+  failed_batches++;
+  if (!asks_to_slow_down) return failed_batches >= kFailedBatchesMax ? kPauseMs : 0;
+  if (failure.wait_ms > 0) return failure.wait_ms;
+  return std::min(back_off_ms(failed_batches), kSlowDownMostMs);
 }
 
 bool leaves_doubt(const StoreSource& source, const StoreFailure& failure, size_t writes) {
@@ -54,13 +57,13 @@ void BatchSize::note_passed(size_t keys, int64_t took_ms) {
   if (took_ms > kSlowMs) return note_failed(keys);
   if (!has_failed_ && took_ms < kQuickMs) keys_ = std::min(2 * keys_, kKeysMax);
   has_failed_ = false;
-  singles_ -= singles_ > 0;
+  if (singles_ > 0) singles_--;
 }
 
 void BatchSize::note_failed(size_t keys) {
   if (keys > 1) keys_ = (keys + 1) / 2;
   has_failed_ = true;
-  singles_ -= singles_ > 0;
+  if (singles_ > 0) singles_--;
 }
 
 // Each further half would wait for the slow statement again.

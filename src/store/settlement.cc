@@ -71,7 +71,11 @@ bool Settlement::settle(StepBatch& batch, bool is_rolled_back) {
       held.step->is_in_doubt = true;
       if (ChangeQueue::Item* const item = queue_.find(held.step->id)) item->is_in_doubt = true;
     }
-    failed->kind == FailureKind::kChanged ? note_changed(held) : note_failure(held);
+    if (failed->kind == FailureKind::kChanged) {
+      note_changed(held);
+    } else {
+      note_failure(held);
+    }
   };
   for_each_held(batch.steps, batch.role_epoch, settle_step);
   std::bitset<kMapNumbers> noted;
@@ -98,9 +102,7 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
     return true;
   }
   const bool is_first = trouble.retry_state.failures == 0;
-  map.failed_keys += is_first && std::ranges::all_of(batch.steps, [](const SentStep& each) {
-                       return each.result.failed.has_value();
-                     });
+  if (is_first && std::ranges::none_of(batch.steps, &SentStep::has_passed)) map.failed_keys++;
   const RetryDecision decision = decide_retry(
       trouble.retry_state, {failure.kind, map.is_through(), monotonic_clock_ms(), map.period,
                             map.failed_keys <= kFailedKeysMax ? map.passed_period : 0});
@@ -212,11 +214,13 @@ void Settlement::note_changed(Held& held) {
     held.shard.fetches.cancel(held.key.bytes);
     sent.map->context.forget(held.shard, held.key, held.effects);
     // A row that keeps changing must not fail the batches of other keys.
-    if (std::exchange(item->was_recomputed, true)) queue_.trouble_of(item->unit);
+    if (item->was_recomputed) queue_.trouble_of(item->unit);
+    item->was_recomputed = true;
   } else if (held.entry.is_through) {
     queue_.doom(item->unit, *sent.result.failed);
   } else if (held.step == held.entry.steps.begin()) {
-    held.step->is_held = held.step->is_refused = true;
+    held.step->is_held = true;
+    held.step->is_refused = true;
     if (!held.is_last()) return join_next(held);
     queue_.doom(item->unit, *sent.result.failed);
     queue_.park(*item);
@@ -226,13 +230,12 @@ void Settlement::note_changed(Held& held) {
 // The log keeps both steps. After a restart the first fails again, and joins the next one again.
 void Settlement::join_next(Held& held) {
   Outbox& outbox = held.shard.outbox;
-  OutboxStep &step = *held.step, &next = *std::next(held.step);
+  OutboxStep& step = *held.step;
+  OutboxStep& next = *std::next(held.step);
   RowChange joined = *next.change;
   joined.follow(*step.change);
-  next.kind = next.is_delete() ? next.kind
-              : step.kind == OutboxStep::Kind::kPlain && next.kind == step.kind
-                  ? next.kind
-                  : OutboxStep::Kind::kStructural;
+  const bool are_both_plain = step.kind == OutboxStep::Kind::kPlain && next.kind == step.kind;
+  if (!next.is_delete() && !are_both_plain) next.kind = OutboxStep::Kind::kStructural;
   next.is_in_doubt |= step.is_in_doubt;
   next.is_held = step.is_held;
   next.since_ms = step.since_ms;
@@ -306,7 +309,10 @@ void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
 // here, after the fence: until then its batch may still land.
 void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
-  if (is_paused(shard)) return void(map.has_answered_entries = true);
+  if (is_paused(shard)) {
+    map.has_answered_entries = true;
+    return;
+  }
   if (entry.answer == Answer::kRefused && !entry.is_through) {
     // A store's own words must not pass for one of the reasons of O9.
     const std::string& cause = entry.outcome.error;
@@ -328,7 +334,9 @@ void Settlement::settle_answered(MapWriter& map, uint64_t role_epoch) {
   const Bytes prefix = prefix_of_map(map.store.name);
   server_.stores.filled_outboxes().each([&](size_t index) {
     std::string from(prefix);
-    for (bool has_more = true; std::exchange(has_more, false);) {
+    bool has_more = true;
+    while (has_more) {
+      has_more = false;
       const auto settle_slice = [&](Shard& shard, MapNumber number, Effects* effects) {
         const Outbox::Entries& entries = shard.outbox.entries();
         auto at = entries.lower_bound(from);
@@ -343,7 +351,8 @@ void Settlement::settle_answered(MapWriter& map, uint64_t role_epoch) {
         if (has_more) from = at->first;
         for (const std::string& key : answered) settle_entry(map, shard, Key(key), effects);
       };
-      map.has_answered_entries |= !map.context.change_own_shard(index, role_epoch, settle_slice);
+      if (!map.context.change_own_shard(index, role_epoch, settle_slice))
+        map.has_answered_entries = true;
     }
   });
   map.store.note_change();

@@ -42,7 +42,8 @@ MaybeStoreFailure StoreConnection::open(StoreProgram& program) {
   if (!connected.ok()) return broken(connected.error());
   socket_ = *connected;
   opened_++;
-  map_id = told_timeout_ms_ = 0;
+  map_id = 0;
+  told_timeout_ms_ = 0;
   Result<std::string> login = program.login();
   if (!login.ok()) return broken(login.error());
   if (login->empty()) return std::nullopt;
@@ -120,9 +121,11 @@ MaybeStoreFailure StoreConnection::transfer_some(int wait_ms) {
   in_.append(piece, static_cast<size_t>(got));
   Bytes rest = Bytes(in_).substr(transfer_.parsed_bytes);
   ParseStatus outcome = ParseStatus::kDone;
-  while (transfer_.complete_replies < transfer_.replies &&
-         (outcome = transfer_.parser.skip_reply(&rest)) == ParseStatus::kDone)
+  while (transfer_.complete_replies < transfer_.replies) {
+    outcome = transfer_.parser.skip_reply(&rest);
+    if (outcome != ParseStatus::kDone) break;
     transfer_.complete_replies++;
+  }
   transfer_.parsed_bytes = in_.size() - rest.size();
   if (outcome == ParseStatus::kMalformed || in_.size() > kAnswerBytesMax)
     return broken(kUnexpected);

@@ -89,8 +89,13 @@ MaybeStoreFailure StoreLink::ping() {
 MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
   const bool has_hashes = store_.has_hashes;
   std::vector<Bytes> mget = {"MGET"};
-  for (const Bytes key : keys)
-    has_hashes ? add({"HGETALL", row_key(key)}) : mget.push_back(row_key(key));
+  for (const Bytes key : keys) {
+    if (has_hashes) {
+      add({"HGETALL", row_key(key)});
+    } else {
+      mget.push_back(row_key(key));
+    }
+  }
   if (!has_hashes) add(mget);
   // The expiry also tells a row of NULLs from none, which only a write needs to know.
   const bool asks_expiry =
@@ -145,7 +150,8 @@ MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
     add({"PEXPIRETIME", row_key(write.key)});
     asking.push_back(&write);
   }
-  if (MaybeStoreFailure failed = asking.empty() ? MaybeStoreFailure() : exchange()) return failed;
+  if (asking.empty()) return std::nullopt;
+  if (MaybeStoreFailure failed = exchange()) return failed;
   for (size_t i = 0; i < asking.size(); i++) {
     const RowChange& change = *asking[i]->change;
     const ParsedReply& reply = replies_[i];
@@ -172,9 +178,11 @@ void StoreLink::add_conditions(const RowWrite& write) {
   for (const RowChange::Basis& basis : change.bases) {
     const bool is_known = write.before != nullptr && write.before->fields.contains(basis.field);
     if (is_known || !change.fields.contains(basis.field)) continue;
-    basis.old&& change.scope != RowChange::Scope::kCreate
-        ? add({"WAS", row_key(write.key), basis.field, *basis.old})
-        : add({"WAS", row_key(write.key), basis.field});
+    if (basis.old && change.scope != RowChange::Scope::kCreate) {
+      add({"WAS", row_key(write.key), basis.field, *basis.old});
+    } else {
+      add({"WAS", row_key(write.key), basis.field});
+    }
   }
 }
 
@@ -244,8 +252,11 @@ void StoreLink::begin_write(WriteTransaction& transaction) {
       return connection_.send(std::move(failed));
   }
   const WriteLimits& limits = transaction.limits;
-  source_.is_sql() ? add({"MULTI", to_text(limits.lock_wait_ms), to_text(limits.statement_ms)})
-                   : add({"MULTI"});
+  if (source_.is_sql()) {
+    add({"MULTI", to_text(limits.lock_wait_ms), to_text(limits.statement_ms)});
+  } else {
+    add({"MULTI"});
+  }
   if (transaction.may_reorder) add({"REORDER"});
   for (const auto& [link, key] : transaction.kept) {
     link->add_use();
@@ -255,7 +266,11 @@ void StoreLink::begin_write(WriteTransaction& transaction) {
     write.link->add_use();
     write.has_parts = write.link->sends_parts(*write.change);
     const size_t before = connection_.added();
-    write.has_parts ? write.link->add_parts(write) : write.link->add_whole(write);
+    if (write.has_parts) {
+      write.link->add_parts(write);
+    } else {
+      write.link->add_whole(write);
+    }
     write.commands = write.has_parts ? 1 : connection_.added() - before;
   }
   add({"EXEC"});
@@ -293,7 +308,11 @@ MaybeStoreFailure StoreLink::end_write(std::span<const RowWrite> writes,
 
 MaybeStoreFailure StoreLink::fence(Bytes name, Bytes owner) {
   fenced_on_ = 0;
-  knows_claims() ? add({"FENCE", name, owner}) : add({"FENCE", name});
+  if (knows_claims()) {
+    add({"FENCE", name, owner});
+  } else {
+    add({"FENCE", name});
+  }
   MaybeStoreFailure failed = exchange();
   redis_.note_fence(failed);
   if (is_unknown_command(failed)) return ping();

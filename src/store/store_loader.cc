@@ -103,10 +103,12 @@ void StoreLoader::run(size_t index) {
       ask(link, query);
       if (context_.store.mirror != nullptr) context_.mirror_thread.wake();
     } else if (index == 0 && is_due) {
-      const MaybeStoreFailure failed = link.ping();
-      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
-                                            failed->cause)
-             : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
+      if (const MaybeStoreFailure failed = link.ping()) {
+        context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
+                                     failed->cause);
+      } else {
+        context_.health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
+      }
       probed_ms = monotonic_clock_ms();
       has_probed = true;
     } else if (index + 1 == kThreads && is_filling_.load() && may_ask() && may_fill()) {
@@ -129,7 +131,7 @@ std::vector<FetchPointer> StoreLoader::next_query() {
       cannot_fence ? health.last_error() : health.outage(StoreHealth::kLoads);
   std::vector<FetchPointer> query;
   const MutexLock lock(mutex_);
-  for (; !queued_.empty() && query.size() < kQueryKeysMax; queued_.pop_front()) {
+  while (!queued_.empty() && query.size() < kQueryKeysMax) {
     const FetchPointer& load = queued_.front();
     if (!outage.empty() || load->wanted_until_ms.load() < now_ms) {
       answer(*load, {}, outage.empty() ? "timeout" : outage);
@@ -138,6 +140,7 @@ std::vector<FetchPointer> StoreLoader::next_query() {
     } else {
       break;
     }
+    queued_.pop_front();
   }
   return query;
 }
@@ -159,8 +162,11 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   if (failed) results.assign(loads.size(), {{}, failed});
   const auto passed = std::ranges::count_if(results, [](const auto& each) { return !each.failed; });
   health.loads.fetch_add(static_cast<uint64_t>(passed));
-  passed > 0 ? health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kRequest)
-             : note_failure(*loads[0], *results[0].failed);
+  if (passed > 0) {
+    health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kRequest);
+  } else {
+    note_failure(*loads[0], *results[0].failed);
+  }
   for (size_t i = 0; i < loads.size(); i++) {
     answer(*loads[i], std::move(results[i].row), results[i].failed ? results[i].failed->cause : "");
   }

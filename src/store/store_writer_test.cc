@@ -56,7 +56,11 @@ TEST_CASE_FIXTURE(Writing, "O5: a change waits for the disk and the backups, or 
   std::future<void> rounds = std::async(std::launch::async, [this] { run_rounds(); });
   rounds.wait_for(20ms);  // time for a writer that would not wait
   CHECK(database.batches.load() == 0);
-  stays_master ? late->store(10) : become_replica();
+  if (stays_master) {
+    late->store(10);
+  } else {
+    become_replica();
+  }
   rounds.get();
   CHECK(database.take_log() == (stays_master ? "m:a 1" : ""));
 }

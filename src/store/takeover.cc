@@ -118,7 +118,8 @@ bool warn_clients_of_map(StoreContext& context) {
 bool drop_all_rows(StoreContext& context, uint64_t role_epoch) {
   for (size_t i = 0; i < context.server.shards.size(); i++) {
     std::optional<SlicedWalk> walk;
-    for (bool more = true; more;) {
+    bool more = true;
+    while (more) {
       const auto step = [&](Shard& shard, MapNumber map, Effects* effects) {
         if (!walk) walk.emplace(shard.keyspace, SlicedWalk::Expired::kSkipped, 0, 1);
         more = drop_segment(context, shard, map, *walk, effects);

@@ -70,7 +70,9 @@ std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int
   const size_t missing =
       expected - std::min(expected, context_.tenure.replicas_heard_since(heard_since_ms));
   if (missing > written_off_ && now_ms < until_ms) return std::nullopt;
-  return missing <= std::exchange(written_off_, missing);
+  const bool has_lost_more = missing > written_off_;
+  written_off_ = missing;
+  return !has_lost_more;
 }
 
 // Nothing: it waits for replicas, which show by their return that they were not promoted.
@@ -256,9 +258,8 @@ void WriterSession::look_at_catalog() {
   if (!failed) context_.store.set_catalog(std::move(catalog));
   if (failed && failed->ends_session()) fail(*failed);
   const int64_t now_us = monotonic_clock_us();
-  catalog_due_us_ = now_us + std::min(kPauseFactor * static_cast<int64_t>(connections_.maps) *
-                                          (now_us - began_us),
-                                      kPauseMostUs);
+  const int64_t all_maps_us = static_cast<int64_t>(connections_.maps) * (now_us - began_us);
+  catalog_due_us_ = now_us + std::min(kPauseFactor * all_maps_us, kPauseMostUs);
 }
 
 void WriterSession::answer_columns(uint64_t query) {
@@ -282,7 +283,8 @@ void WriterSession::end(const StoreFailure& failure) {
 }
 
 bool WriterSession::survives() {
-  if (const MaybeStoreFailure failed = is_open_ ? link().ping() : MaybeStoreFailure()) end(*failed);
+  if (!is_open_) return false;
+  if (const MaybeStoreFailure failed = link().ping()) end(*failed);
   return is_open_;
 }
 

@@ -20,7 +20,10 @@ namespace cobnut::store {
 struct WriterConnections {
   explicit WriterConnections(const std::atomic<bool>& stops) : first(stops), second(stops) {}
   StoreConnection& current() { return has_second ? second : first; }
-  void close() { first.close(), second.close(); }
+  void close() {
+    first.close();
+    second.close();
+  }
 
   StoreConnection first, second;
   bool has_second = false;

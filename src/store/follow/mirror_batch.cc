@@ -23,12 +23,13 @@ std::vector<Key> sorted_keys(std::span<const std::string> names) {
 bool MirrorBatch::run(std::span<const std::string> names) {
   constexpr int kAttemptsMax = 8;
   std::vector<Key> keys = sorted_keys(names);
-  for (int attempt = 1; !keys.empty(); attempt++, keys = std::exchange(cancelled_, {})) {
+  for (int attempt = 1; !keys.empty(); attempt++) {
     is_last_attempt_ = attempt == kAttemptsMax;
     const bool has_begun = begin_loads(keys);
     loader_.wake();
     cold_.load();
     if (!has_begun || !apply_loads()) return false;
+    keys = std::exchange(cancelled_, {});
   }
   return true;
 }
@@ -66,7 +67,8 @@ bool MirrorBatch::begin_loads(std::span<const Key> keys) {
 // A slice runs on a loop, since admission reads the options. Later rows are loaded meanwhile.
 bool MirrorBatch::apply_loads() {
   constexpr size_t kSliceRows = 100;
-  for (std::span<const Load> left = loads_; !left.empty();) {
+  std::span<const Load> left = loads_;
+  while (!left.empty()) {
     if (!is_current(monotonic_clock_ms())) return false;
     const std::span<const Load> slice = left.first(std::min(left.size(), kSliceRows));
     const auto is_asked = [](const Load& load) { return load.fetch && !load.fetch->has_fired(); };
@@ -128,8 +130,15 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
   const auto if_live = [&](const StoreRow& row) {
     return row.makes_key(keys.now_ms()) ? &row : nullptr;
   };
-  if (const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys.now_ms()))
-    return keys.peek(key) ? mirror_.end_load(key) : put(keys, key, if_live(unsent->row));  // O2
+  if (const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys.now_ms())) {
+    // A change that the store lacks is newer than the row (O2).
+    if (keys.peek(key)) {
+      mirror_.end_load(key);
+    } else {
+      put(keys, key, if_live(unsent->row));
+    }
+    return;
+  }
   if (fetch == nullptr || (!fetch->is_outdated && shard.fetches.find(key.bytes) != fetch)) {
     if (is_last_attempt_) {
       drop_row(shard, key);
@@ -184,7 +193,10 @@ bool MirrorBatch::crowds_out_others() const {
 
 // The key leaves as in any followed map, so that the bound holds for near caches.
 void MirrorBatch::fail(const Key& key, MirrorState why, Bytes error) {
-  if (trouble == MirrorState::kWhole) mirror_.set_trouble(trouble = why, std::string(error));
+  if (trouble == MirrorState::kWhole) {
+    trouble = why;
+    mirror_.set_trouble(why, std::string(error));
+  }
   failed.emplace_back(key.bytes);
   remove_unless_equal(server_, store_, key, nullptr);
 }

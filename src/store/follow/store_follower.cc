@@ -93,7 +93,8 @@ void StoreFollower::wake() const {
 SignalPointer StoreFollower::sync() {
   MutexLock lock(mutex_);
   if (next_sync_ != nullptr) return next_sync_;
-  SignalPointer synced = next_sync_ = std::make_shared<Signal>();
+  next_sync_ = std::make_shared<Signal>();
+  SignalPointer synced = next_sync_;
   lock.unlock();
   wake();
   return synced;
@@ -128,7 +129,10 @@ FollowStats StoreFollower::stats() const {
 // ---- rounds
 
 void StoreFollower::run() {
-  while (!context_.stops.load()) sleep(!round());
+  while (!context_.stops.load()) {
+    const bool is_stalled = !round();
+    sleep(is_stalled);
+  }
   stream_.close();
 }
 
@@ -151,8 +155,7 @@ bool StoreFollower::round() {
   if (leads && reset_cause_.empty() && drops_.empty() && !awaits_mirror()) read_stream();
   if (leads && reset_cause_.empty() && drop_keys()) extend_freshness();
   look_for_reset();
-  const bool may_have_clients = leads || resets_.get() > 0;
-  if (!reset_cause_.empty() && !(may_have_clients && warn_clients() && leads && reset())) {
+  if (!reset_cause_.empty() && !try_reset(leads)) {
     if (!stream_.has_begun()) stream_.close();  // it would begin unseen, and never be ended
     return false;
   }
@@ -252,9 +255,11 @@ bool StoreFollower::drop_keys() {
   const int64_t now_ms = monotonic_clock_ms();
   const size_t keys_max = drops_.size() + kScheduledPerRound;
   MutexLock lock(mutex_);
-  for (std::optional<std::string> key;
-       drops_.size() < keys_max && (key = schedule_.take_due(now_ms));)
+  while (drops_.size() < keys_max) {
+    const std::optional<std::string> key = schedule_.take_due(now_ms);
+    if (!key) break;
     drops_.add(*key);
+  }
   for (const std::string& key : std::exchange(outdated_, {})) drops_.add(key);
   lock.unlock();
   const bool marks = store_.mirror != nullptr && !drops_.empty();
@@ -293,9 +298,10 @@ std::vector<SignalPointer> StoreFollower::take_finished_syncs() {
     std::ranges::move(std::exchange(syncs_, {}),
                       std::back_inserter(reloads_.empty() ? done : reloads_.back().syncs));
   }
-  for (; !reloads_.empty() && reloads_.front().marked <= store_.mirror->settled();
-       reloads_.pop_front())
+  while (!reloads_.empty() && reloads_.front().marked <= store_.mirror->settled()) {
     std::ranges::move(reloads_.front().syncs, std::back_inserter(done));
+    reloads_.pop_front();
+  }
   return done;
 }
 
@@ -324,9 +330,17 @@ void StoreFollower::want_reset(Bytes cause, bool is_repeated) {
   repeats_reset_ |= is_repeated;
 }
 
+// A node that no longer leads only warns its clients. Returns true if the whole reset is done.
+bool StoreFollower::try_reset(bool leads) {
+  const bool may_have_clients = leads || resets_.get() > 0;
+  if (!may_have_clients || !warn_clients()) return false;
+  return leads && reset();
+}
+
 // It changes no key, so it need not wait while writes are paused.
 bool StoreFollower::warn_clients() {
-  return has_warned_ = has_warned_ || warn_clients_of_map(context_);
+  if (!has_warned_) has_warned_ = warn_clients_of_map(context_);
+  return has_warned_;
 }
 
 // F10: the keys with an outbox entry count as reported. False: it could not finish.

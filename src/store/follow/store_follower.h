@@ -87,6 +87,7 @@ class StoreFollower {
 
   void look_for_reset();
   void want_reset(Bytes cause, bool is_repeated = true);
+  bool try_reset(bool leads);
   bool warn_clients();
   bool drop_written_keys();
   bool reset();
