@@ -3,6 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include <chrono>
+#include <future>
+
 #include "store/testing/test_writer.h"
 
 namespace cobnut::store {
@@ -10,6 +13,30 @@ namespace {
 
 struct WritingTree : Writing {
   WritingTree() : Writing(StoreWrite::kBehind, testing::kHashColumns, true) {}
+};
+
+// An AOF that only tells its position.
+struct LogAtPosition final : AppendOnlyLog {
+  static constexpr uint64_t kPosition = 10;
+
+  uint64_t appended() const override { return kPosition; }
+  uint64_t waiting() const override { return 0; }
+  void sync_soon() override {}
+  void try_write() override {}
+  void write_now() override {}
+  bool begin_compaction() override { return false; }
+  void begin_generational_compaction() override {}
+  void begin_compaction_step(uint64_t) override {}
+  void set_file_bytes(uint64_t) override {}
+  bool is_whole() const override { return true; }
+  std::string refusal(DiskUse) const override { return {}; }
+  void back_up(const std::string&, Done) override {}
+  Status follow(const Options&, const Options&) override { return Ok{}; }
+  Status settle() override { return Ok{}; }
+  void follow_maps(const MapTable&, const MapTable&) override {}
+  Status reload() override { return Ok{}; }
+  Status verify() override { return Ok{}; }
+  Status begin_anew() override { return Ok{}; }
 };
 
 // How cobnut-store answers a batch of one write whose field y has this value.
@@ -108,6 +135,38 @@ TEST_CASE_FIXTURE(WritingTree, "O19: after an answer was lost, the row tells wha
   CHECK(database.take_log() == twice + (reply.empty() || !aside.empty() ? "" : "; m:a"));
   CHECK(server.stores.outbox_keys() == (aside.empty() ? 0 : 1));
   if (!aside.empty()) CHECK(entry("m:a").set_aside == aside);
+}
+
+TEST_CASE_FIXTURE(WritingTree, "O20: a batch ends before a delete that can reach its writes") {
+  hset("m:a", "x", "1");
+  remove("m:b");
+  remove("m:c");
+  hset("m:d", "x", "1");
+  send_all();
+  CHECK(database.take_log() == "m:a x 1; m:b, m:c, m:d x 1");
+}
+
+TEST_CASE_FIXTURE(WritingTree, "O20: a batch ends before a write of a key that it deletes") {
+  remove("m:a");
+  hset("m:a", "x", "1");
+  send_all();
+  CHECK(database.take_log() == "m:a; m:a x 1");
+}
+
+TEST_CASE_FIXTURE(WritingTree, "O20: a batch waits until the backups know of the last one") {
+  static LogAtPosition fake_log;
+  server.aof.log = &fake_log;
+  server.backups.gates_replies.store(true);
+  server.backups.answered.store(LogAtPosition::kPosition - 1);
+  hset("m:a", "x", "1");
+  send_all();
+  hset("m:b", "x", "1");
+  std::future<void> sent = std::async(std::launch::async, [this] { send_all(); });
+  sent.wait_for(std::chrono::milliseconds(20));  // time for a writer that would not wait
+  CHECK(database.batches.load() == 1);
+  server.backups.answered.store(LogAtPosition::kPosition);
+  sent.get();
+  CHECK(database.take_log() == "m:a x 1; m:b x 1");
 }
 
 TEST_CASE_FIXTURE(WritingTree, "a hot counter keeps at most two steps while each answer is lost") {

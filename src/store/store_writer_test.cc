@@ -275,6 +275,24 @@ TEST_CASE_FIXTURE(Writing, "O11: nothing is set aside while all keys fail") {
   CHECK(server.stores.outbox_keys() == 0);
 }
 
+TEST_CASE_FIXTURE(WritingThrough, "O14: a write is not stored only if each attempt has failed") {
+  std::string first_reply;
+  bool is_certain = true;
+  SUBCASE("the row was locked") { first_reply = "-LATER locked"; }
+  SUBCASE("the session ended before the commit") { first_reply = "-TRYAGAIN UNSTORED away"; }
+  SUBCASE("the answer to the commit was lost") {
+    first_reply = "-TRYAGAIN away";
+    is_certain = false;
+  }
+  database.on_batch = [&](const std::string&) {
+    return database.batches.load() == 0 ? first_reply : "-ERR too long";
+  };
+  const TicketPointer ticket = set_and_wait("m:a", "1");
+  send_all();
+  CHECK(ticket->outcome.error == "too long");
+  CHECK(ticket->outcome.is_refused == is_certain);
+}
+
 TEST_CASE("a malformed reply to a batch ends the session, and loses no write") {
   for (const char* reply : {"nonsense", "*0", "+OK"}) {
     CAPTURE(reply);

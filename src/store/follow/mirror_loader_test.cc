@@ -148,8 +148,9 @@ TEST_CASE_FIXTURE(NewMirror, "F13: a mirror is whole only when its last page is 
   CHECK(loader.phase() == Phase::kFilled);
   CHECK(in_memory() == database.rows);
   CHECK(mirror->is_whole());
+  database.take_log();
   CHECK(!step());
-  CHECK(database.take_log() == "SCAN; MGET; SCAN; MGET");
+  CHECK(database.take_log().empty());
 }
 
 TEST_CASE_FIXTURE(NewMirror, "F4: a mirror loads nothing while its map is not served") {
