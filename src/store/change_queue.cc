@@ -8,7 +8,7 @@ namespace cobnut::store {
 namespace {
 
 constexpr size_t kBatchBytes = 1 << 20;
-constexpr int64_t kOthersPollMs = 20;  // while a step waits for another thread
+constexpr int64_t kOthersPollMs = 20;  // how often to look while a step waits for another thread
 
 }  // namespace
 
@@ -127,7 +127,8 @@ std::vector<ChangeQueue::Item*> ChangeQueue::items_of(uint64_t unit) {
 
 // ---- write-delay
 
-// True: it has made further steps due.
+// Ends the write-delay of the steps up to `order` that this lane waits for. Returns true if that
+// has made further steps due.
 bool ChangeQueue::hurry_for(size_t lane, uint64_t order) {
   bool has_hurried = false;
   for (size_t other = 0; other < kLanes; other++) {
@@ -157,7 +158,8 @@ void ChangeQueue::hurry() {
   }
 }
 
-// A write of its key may yet turn it into a replacement.
+// Returns true for a delete that still waits for its write-delay. A write of its key may yet turn
+// it into a replacement of the row.
 bool ChangeQueue::is_young_delete(const Item& item, int64_t now_ms) {
   const int64_t due_ms = item.deleted_ms + maps[item.map].delete_delay_ms;
   const bool deletes = item.kind == OutboxStep::Kind::kDelete || item.has_become_delete;
@@ -173,7 +175,7 @@ bool ChangeQueue::waits_for(const Item& later, const Item& earlier) const {
          (!earlier.is_through && relations.awaited[later.lane()][earlier.lane()]);
 }
 
-// Whether neither this step nor a later one of its lane can go.
+// Returns true if neither this step nor a later one of its lane can go.
 bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_ms) {
   const MapState& map = maps[item.map];
   return !map.is_open || (relations.awaited[item.lane()] & walk.passed).any() ||
@@ -181,8 +183,12 @@ bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_
          (!item.has_become_delete && is_young_delete(item, now_ms));
 }
 
+// Returns true if the step waits for its delay, for its client's pipeline, or for an earlier step
+// of its key.
+//
 // A step that is not in doubt does not share a batch with one of its key that is. Otherwise each
-// attempt during an outage would close one more step of a hot key.
+// attempt during an outage would put one more step of a hot key in doubt, and no change merges into
+// such a step.
 bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_ms) {
   if (is_young_delete(item, now_ms)) return true;
   if (item.after != nullptr && item.after->is_awaited(now_ms) &&
@@ -196,8 +202,8 @@ bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_
          (previous->is_in_doubt && !item.is_in_doubt);
 }
 
-// O20: a batch in doubt is sent again. So none of its deletes may destroy what another unit of it
-// writes.
+// A batch whose answer is lost is sent again. So none of its deletes may destroy what another unit
+// of it writes (O20).
 bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
   if (item.kind == OutboxStep::Kind::kDelete)
     return (relations.reached[item.map] & walk.written).any();
@@ -208,7 +214,8 @@ bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
 std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t now_ms) {
   hurry();
   Walk walk;
-  for (const uint64_t id : held_) {  // No delete can look for the rows of a closed map.
+  // A delete cannot protect the rows of refused writes in a map that may not send, so it waits.
+  for (const uint64_t id : held_) {
     const Item& held = items_.at(id);
     if (!maps[held.map].is_open) walk.passed.set(lane_of(held.map, OutboxStep::Kind::kPlain));
   }
@@ -263,6 +270,7 @@ bool ChangeQueue::has_pending(const Lanes& lanes, int64_t before) const {
   return false;
 }
 
+// Returns true if a failed unit waits for no other step.
 bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
   const Trouble& trouble = troubles_.at(unit[0]->unit);
   return std::ranges::none_of(unit, [&](const Item* item) {
@@ -298,7 +306,7 @@ bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progres
 std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress, int64_t now_ms) {
   std::vector<Item*> best, hopeless;
   std::tuple<bool, uint32_t, uint64_t> best_rank;
-  uint64_t first_hopeful = UINT64_MAX;  // the first refused write with another try to come
+  uint64_t first_hopeful = UINT64_MAX;  // the first refused write that will get another try
   auto at = troubles_.begin();
   while (at != troubles_.end()) {
     const auto& [unit, trouble] = *at;
@@ -361,7 +369,7 @@ std::vector<ChangeQueue::Item> ChangeQueue::first_steps() const {
 
 std::array<ChangeQueue::Front, kMapNumbers> ChangeQueue::fronts() const {
   std::array<Front, kMapNumbers> fronts;
-  // False: the step has failed.
+  // Returns true if the step has not failed yet.
   const auto note = [&](const Item& item) {
     Front& front = fronts[item.map];
     front.since_ms = std::min(front.since_ms, item.since_ms);

@@ -1,8 +1,12 @@
-// The steps that a writer has yet to send, and which of them may go next (src/store/WRITES.md). It
-// only names steps. The writer looks each one up again just before it sends it.
+// The steps that a writer has yet to send, and which of them may go next. A step is one write of
+// one key (src/store/WRITES.md). The queue holds only descriptions of steps, so the writer looks
+// each one up in its outbox just before it sends it.
 //
-// A write-behind is a unit of its own. The write-throughs of one request to a SQL store are one
-// unit, which is sent and fails as a whole. Pure. Times are monotonic.
+// A unit is a group of steps that is sent together, and passes or fails as a whole. Each
+// write-behind step is a unit of its own. The write-throughs of one request to a SQL store are one
+// unit.
+//
+// The class does no I/O and takes no lock. Times are monotonic.
 #pragma once
 
 #include <array>
@@ -22,95 +26,116 @@ namespace cobnut::store {
 
 class ChangeQueue {
  public:
+  // An item describes one step as it was when the writer scanned the outbox.
   struct Item {
-    // These are as in OutboxStep.
+    // These fields are copied from the step. OutboxStep in shard/outbox.h explains them.
     uint64_t id, order;
     OutboxStep::Kind kind;
     bool is_held = false, is_in_doubt = false;
     int64_t since_ms = 0, deleted_ms = 0;
     TicketPointer after;
 
-    uint64_t unit = id;
-    uint64_t previous = 0;  // the id of its key's step before it
+    uint64_t unit = id;     // the id of the unit that the step belongs to
+    uint64_t previous = 0;  // the id of the previous step of its key, or 0 if there is none
     uint32_t shard = 0;
     MapNumber map = kNoMap;
     size_t bytes = 0;
     bool is_through = false;
-    bool is_aside = false;
-    bool has_become_delete = false;  // after it took its place, so it is younger than its lane
-    bool was_recomputed = false;
+    bool is_aside = false;  // whether its entry is set aside (dead-lettered)
+    // Whether a DEL has merged into the step since it was queued. Its write-delay may then end
+    // after that of later steps in its lane.
+    bool has_become_delete = false;
+    bool was_recomputed = false;  // whether its increments have been computed anew once (O19)
 
     size_t lane() const { return lane_of(map, kind); }
   };
   static Item item_of(const Outbox::Placed& placed, uint32_t shard, bool is_sql);
+  // Returns the unit of a request's write-throughs. The top bit keeps it apart from the ids of
+  // steps.
   static uint64_t unit_of_request(uint64_t request) { return request | uint64_t{1} << 63; }
 
-  // A unit that has failed. It is sent alone from then on.
+  // What is known of a unit that has failed by itself. Such a unit is sent alone from then on.
   struct Trouble {
     RetryState retry_state;
-    bool is_under_way = false;  // as a slow write
-    bool is_parked = false;     // No step waits for it.
-    // It was refused. It is tried again after the changes up to this number.
+    bool is_under_way = false;  // whether it is running as the writer's slow write
+    bool is_parked = false;     // whether other steps have stopped waiting for it
+    // If the store has refused the unit, it is retried after the changes up to this sequence
+    // number, since it may need their rows.
     std::optional<uint64_t> horizon;
-    std::optional<StoreFailure> refusal;
-    uint64_t refused_number = 0;  // the last change that its failed attempt had; 0: any
-    bool is_doomed = false;       // It is not sent again, but given up for that refusal.
+    std::optional<StoreFailure> refusal;  // the error with which the unit would be given up
+    // The sequence number of the last change in the failed attempt, or 0 if that does not matter.
+    // If a later change has merged into the step, the step gets another try.
+    uint64_t refused_number = 0;
+    bool is_doomed = false;  // whether it will be given up instead of being sent again
   };
 
-  // What the writer says of a map before it takes steps.
+  // The writer updates this for each map before it takes steps.
   struct MapState {
-    bool is_open = false;
+    bool is_open = false;  // whether the map may send now
     bool is_sql = false;
-    uint64_t due = 0;  // its steps up to this order have waited for write-delay
-    int64_t delete_delay_ms = 0;
+    uint64_t due = 0;             // The steps up to this order have waited for write-delay.
+    int64_t delete_delay_ms = 0;  // how long a delete waits for a write that may replace it
   };
   std::array<MapState, kMapNumbers> maps;
   MapRelations relations;
 
-  void add(Item item);  // A known step moves to its new place.
+  void add(Item item);  // If the queue has the step already, it moves to its new place.
   void remove(uint64_t id);
   void remove_map(MapNumber map);
   void set_aside(uint64_t id);
   Item* find(uint64_t id);
+  // Returns the unit's Trouble, which it first creates if there is none.
   Trouble& trouble_of(uint64_t unit) { return troubles_[unit]; }
   const Trouble* find_trouble(uint64_t unit) const;
   bool has_troubles() const { return !troubles_.empty(); }
   void forget_trouble(uint64_t unit) { troubles_.erase(unit); }
-  std::optional<Trouble> retries_of(uint64_t unit) const;  // nothing: it has none, or was refused
+  // Returns a copy of the unit's Trouble, or nothing if it has none or is parked.
+  std::optional<Trouble> retries_of(uint64_t unit) const;
+  // Lets other steps overtake this one, which is retried later.
   void park(const Item& item);
   void doom(uint64_t unit, const StoreFailure& refusal);
 
-  // What a refused write is compared with (O11).
+  // How far the server's other writes have come. That decides when a refused write is retried, and
+  // when it is given up (O11).
   struct Progress {
-    uint64_t scanned;       // the queue has the steps up to this number
-    uint64_t others_tried;  // each map of the server has tried its changes up to this one
-    uint64_t recovered_writes;
+    uint64_t scanned;           // The queue has the steps up to this sequence number.
+    uint64_t others_tried;      // Each map of the server has tried its changes up to this one.
+    uint64_t recovered_writes;  // how many writes have been stored after a failure
   };
-  // Both return steps in the order of sending, which stay in the queue.
+  // Returns the untried steps that may go now, in the order of sending. They stay in the queue.
   std::vector<Item> take_new(size_t steps_max, int64_t now_ms);
-  std::vector<Item> take_retry(const Progress& progress, int64_t now_ms);  // one unit
-  int64_t next_ms() const { return next_ms_; }  // when those may find more. Each lowers it.
+  // Returns the steps of one failed unit whose retry is due, if any. They stay in the queue.
+  std::vector<Item> take_retry(const Progress& progress, int64_t now_ms);
+  // Returns the earliest time at which take_new() or take_retry() may find more steps. It covers
+  // their calls since begin_round().
+  int64_t next_ms() const { return next_ms_; }
   void begin_round() { next_ms_ = INT64_MAX; }
 
   bool waits_for(const Item& later, const Item& earlier) const;
-  // The writes that deletes of these maps may overtake and destroy (O15).
+  // Returns the refused writes that a delete in one of these maps may overtake, and whose rows its
+  // cascade could destroy (O15).
   std::vector<Item> held_writes(const std::bitset<kMapNumbers>& deleting) const;
+  // Describes the oldest pending steps of one map.
   struct Front {
-    uint64_t untried = UINT64_MAX;  // the first step that has not failed
-    int64_t since_ms = INT64_MAX;   // the age of the oldest one
+    uint64_t untried = UINT64_MAX;  // the order of the first step that has not failed
+    int64_t since_ms = INT64_MAX;   // when the oldest step was made
   };
   std::array<Front, kMapNumbers> fronts() const;
-  std::vector<Item> first_steps() const;  // the head of each lane, and the first request
+  // Returns the first step of each lane, and the steps of the first write-through request.
+  std::vector<Item> first_steps() const;
 
  private:
-  // A write of an older version goes before all other steps.
+  // Returns the step's position in its lane. That is its order, except that a write which version
+  // 0.5.0 or older has logged goes before all other steps.
   static int64_t place_of(const Item& item);
+  // A lane has the steps of one map and one kind, sorted by place_of().
   using Lane = std::map<int64_t, Item*>;
   using Unit = std::span<Item* const>;
+  // The state of one call of take_new(), which visits the steps of all lanes in their order.
   struct Walk {
-    Lanes passed;  // lanes with a step that stays behind
-    std::unordered_set<uint64_t> taken;
-    std::bitset<kMapNumbers> written;  // maps of the taken steps that are no deletes
+    Lanes passed;                        // the lanes in which a step was left behind
+    std::unordered_set<uint64_t> taken;  // the ids of the steps in the batch
+    std::bitset<kMapNumbers> written;    // the maps for which the batch has more than deletes
   };
 
   void unlink(const Item& item);
@@ -125,11 +150,11 @@ class ChangeQueue {
   bool is_due(const Trouble& trouble, const Item& item, const Progress& progress, int64_t now_ms);
   std::vector<Item*> items_of(uint64_t unit);
 
-  std::unordered_map<uint64_t, Item> items_;         // by id
-  std::array<Lane, kLanes> lanes_;                   // write-behinds that are not parked or aside
-  std::map<uint64_t, std::vector<Item*>> requests_;  // write-throughs, by unit
-  std::map<uint64_t, Trouble> troubles_;             // by unit
-  std::set<uint64_t> held_;
+  std::unordered_map<uint64_t, Item> items_;  // all steps, by their ids
+  std::array<Lane, kLanes> lanes_;            // the write-behinds, unless parked or set aside
+  std::map<uint64_t, std::vector<Item*>> requests_;  // the write-throughs, by their units
+  std::map<uint64_t, Trouble> troubles_;             // the failed units, by their ids
+  std::set<uint64_t> held_;  // the ids of the steps that are parked or set aside
   int64_t next_ms_ = INT64_MAX;
 };
 

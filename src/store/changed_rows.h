@@ -1,5 +1,7 @@
-// What becomes of the steps of a key whose row lacks a value that one of them has built on (rule
-// O19 of README.md). REQUIRES: the key's shard is held.
+// Repairs the steps of a key after the store has found that its row no longer has a value that a
+// step has built on (O19). An increment, for example, builds on the old value of its field.
+//
+// Both functions REQUIRE that the key's shard is held.
 #pragma once
 
 #include <span>
@@ -9,15 +11,17 @@
 
 namespace cobnut::store {
 
+// The cells in which the row differs from what the step expected, with their current values.
 using ChangedCells = std::span<const RowWriteResult::Cell>;
 
-// For a step in doubt. If each cell has the value of this step or a later one, the steps up to that
-// one no longer write it. False: another writer has changed one, and nothing has changed here.
+// Handles a step that an earlier attempt may have stored. If each cell has the value that this step
+// or a later one in doubt writes, the steps up to that one no longer write the cell. Otherwise
+// another writer has changed a cell. It then returns false, and changes nothing.
 bool skip_stored_cells(Outbox& outbox, const OutboxEntry& entry, const OutboxStep& step,
                        ChangedCells cells);
 
-// Adds the increments of this step and the later ones to what the cells have now. False: one is no
-// sum, and nothing has changed.
+// Applies the increments of this step and the later ones to the cells' current values. Returns
+// false, and changes nothing, if the step does anything else to a cell than add to it.
 bool recompute_sums(Outbox& outbox, const Key& key, const OutboxStep& step, ChangedCells cells);
 
 }  // namespace cobnut::store

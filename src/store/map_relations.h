@@ -1,5 +1,6 @@
-// Which steps of the maps that share a writer wait for which (src/store/WRITES.md), as their
-// catalogs say. What a catalog does not tell counts as related. Owner: the writer's thread.
+// Works out which steps wait for which among the maps that share a writer (src/store/WRITES.md). It
+// goes by the foreign keys and triggers in their catalogs. If a catalog does not tell whether two
+// tables are related, they count as related. Owner: the writer's thread.
 #pragma once
 
 #include <array>
@@ -10,7 +11,7 @@
 
 namespace cobnut::store {
 
-// A lane has the steps of one map that are of one kind.
+// A lane has the steps of one map that are of one kind: plain writes, structural writes or deletes.
 constexpr size_t kLanesOfMap = 3, kLanes = kMapNumbers * kLanesOfMap;
 using Lanes = std::bitset<kLanes>;
 
@@ -20,11 +21,14 @@ inline size_t lane_of(MapNumber map, OutboxStep::Kind kind) {
 }
 
 struct MapRelations {
-  // Also tells each store what it must know to merge changes. nullptr: the map has another writer.
+  // `stores` has nullptr for each map that is not of this writer. The function also sets the
+  // TableTraits of each SQL store, which decide when changes may merge.
   static MapRelations of(const std::array<Store*, kMapNumbers>& stores);
 
-  std::array<Lanes, kLanes> awaited;  // the lanes whose earlier steps a step of this lane waits for
-  std::array<std::bitset<kMapNumbers>, kMapNumbers> reached;  // by a delete in this map
+  // For each lane, the lanes whose earlier steps its own steps wait for.
+  std::array<Lanes, kLanes> awaited;
+  // For each map, the maps whose rows a delete in it can change.
+  std::array<std::bitset<kMapNumbers>, kMapNumbers> reached;
 };
 
 }  // namespace cobnut::store

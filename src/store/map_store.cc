@@ -20,14 +20,15 @@ class MapStore final : public Store {
  public:
   MapStore(Server& server, Tenure& tenure, const MapDefinition& map)
       : Store(map.name, map.store), context_{server, *this, tenure} {
-    tuning.timeout_ms.store(
-        map.store_tuning.timeout_ms);  // cobnut-store may start before the tuning
+    // cobnut-store may start before Stores has set the tuning.
+    tuning.timeout_ms.store(map.store_tuning.timeout_ms);
     freshness.max_stale_ms.store(map.store_tuning.max_stale_ms);
     if (source.mirrors) mirror = &mirror_.emplace(server, *this);
   }
-  ~MapStore() override { ASSERT(has_stopped()); }  // O22
+  // The main thread has joined the store's threads before anybody frees the store (O22).
+  ~MapStore() override { ASSERT(has_stopped()); }
 
-  // An unavailable database is no error.
+  // The start succeeds even if the database is unavailable.
   Status start(OutboxWriter* writer) override {
     Status started = Ok{};
     if (source.follows) started = follower_.prepare();
@@ -38,7 +39,8 @@ class MapStore final : public Store {
         MirrorLoader(context_, loader_, [this] { follower_.wake(); }).run();
       });
     }
-    const size_t loaders = StoreLoader::kThreads - (source.mirrors ? 1 : 0);  // each has a session
+    // The mirror's thread takes one of the map's sessions.
+    const size_t loaders = StoreLoader::kThreads - (source.mirrors ? 1 : 0);
     for (size_t i = 0; i < loaders && source.loads() && started.ok(); i++)
       started = context_.loader_threads.start("store-loader", [this, i] { loader_.run(i); });
     if (!writes() || !started.ok()) return started;
@@ -111,7 +113,7 @@ class MapStore final : public Store {
   StoreContext context_;
   StoreLoader loader_{context_};
   StoreWriter* writer_ = nullptr;       // It is valid only until the first stop().
-  std::shared_ptr<MapWriter> written_;  // nullptr: the map does not write
+  std::shared_ptr<MapWriter> written_;  // It is nullptr if the map does not write.
   StoreFollower follower_{context_};
   const std::array<Worker*, 3> workers_{&context_.mirror_thread, &context_.follower_thread,
                                         &context_.loader_threads};

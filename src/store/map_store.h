@@ -1,4 +1,5 @@
-// The store of one map, with its program and its threads. README.md says how the parts fit.
+// Puts together the store of one map from its loader, writer, follower and child program.
+// src/store/README.md says how these parts fit.
 #pragma once
 
 #include "config/options.h"

@@ -1,5 +1,5 @@
-// What a writer (store_writer.h) keeps for each of its maps. Owner: the writer's thread, except as
-// noted. Times are monotonic.
+// The state that a writer (store_writer.h) keeps for each of its maps. Times are monotonic. Owner:
+// the writer's thread, except as noted.
 #pragma once
 
 #include <algorithm>
@@ -26,6 +26,7 @@ struct MapWriter {
   bool is_through() const { return store.source.write == StoreWrite::kThrough; }
   const OutboxUsage& usage() const { return context.server.stores.outbox_of(number); }
   int64_t unsent_keys() const { return usage().keys.load() - usage().set_aside.load(); }
+  // Starts the age of the outbox when it gets its first key, and clears it when all keys are sent.
   void update_oldest_ms(int64_t now_ms) {
     oldest_ms.store(unsent_keys() == 0 ? INT64_MAX : std::min(oldest_ms.load(), now_ms));
   }
@@ -34,24 +35,26 @@ struct MapWriter {
   Store& store = context.store;
   WriterSession session;
 
-  // -- any thread
-  // The writer sleeps on it. It is shared, because a request may keep a store after its writer.
+  // -- Any thread may use these four.
+  // The writer sleeps on this event. It is shared, because a request may keep the store alive after
+  // the writer is gone.
   const std::shared_ptr<WakeEvent> writer_wakes;
-  std::atomic<bool> retries{false};           // MAP.STORE RETRY
-  std::atomic<int64_t> oldest_ms{INT64_MAX};  // when its oldest unsent change was made
-  WakeEvent left;                             // closed when the writer uses `context` no more
+  std::atomic<bool> retries{false};           // MAP.STORE RETRY sets it, and the writer clears it.
+  std::atomic<int64_t> oldest_ms{INT64_MAX};  // when the map's oldest unsent change was made
+  WakeEvent left;  // The writer closes it when it no longer uses `context`.
 
-  MapNumber number = kNoMap;                    // kNoMap: it is not in force yet
-  std::shared_ptr<const TableCatalog> catalog;  // the one that the writer goes by
-  std::string logged_relations;
-  uint64_t known_session = 0;
-  bool has_answered_entries = false;  // which could not leave yet
-  int64_t due_ms = 0;                 // when its steps last became due
-  uint64_t period = 0;                // how often they have
-  uint64_t passed_period = 0;         // the last one in which the store has taken a write
-  uint32_t failed_keys = 0;           // this many have failed for the first time since then
-  uint32_t failed_batches = 0;        // in a row, for which the store may be to blame
-  int64_t paused_until_ms = 0;
+  MapNumber number = kNoMap;                    // It is kNoMap until the map is in force.
+  std::shared_ptr<const TableCatalog> catalog;  // the catalog behind the queue's relations
+  std::string logged_relations;                 // what log_relations() has last said of this map
+  uint64_t known_session = 0;  // the session number that the scheduler has last seen
+  // Whether the outbox may have entries that need no more sending, but could not be removed yet.
+  bool has_answered_entries = false;
+  int64_t due_ms = 0;           // when its steps last became due; 0 makes them due at once
+  uint64_t period = 0;          // counts how often its steps have become due
+  uint64_t passed_period = 0;   // the last period in which the store has taken a write
+  uint32_t failed_keys = 0;     // how many keys have newly failed since that write
+  uint32_t failed_batches = 0;  // failed batches in a row that may be the store's fault
+  int64_t paused_until_ms = 0;  // After a failed batch, the map sends nothing until then.
 };
 
 }  // namespace cobnut::store

@@ -1,8 +1,8 @@
-// What is different if the store on a unix socket is Redis or Valkey. Their keys have types, their
-// fields have TTLs, and other clients write to them too. Owner: the thread of its StoreLink.
+// Handles what differs if the store on a unix socket is Redis or Valkey. Their keys have types,
+// their fields have TTLs, and other clients write to them too. Owner: the thread of its StoreLink.
 //
-// Such a server shows itself by the words with which it refuses FENCE and COLUMNS. So a user's
-// program gets no command that the manual does not list.
+// Such a server is recognized by the wording with which it refuses FENCE and COLUMNS. So a user's
+// own program never gets a command that the manual does not list.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@
 
 namespace cobnut::store {
 
+// The row that a load has found for one key, or why the load of that key has failed.
 struct LoadResult {
   StoreRow row;
   MaybeStoreFailure failed;
@@ -24,23 +25,27 @@ struct LoadResult {
 
 class RedisStore {
  public:
-  // `add` queues a request. `talk` sends the queue, and leaves errors in the replies.
+  // `add` queues a request. `talk` sends the queued requests and returns their replies. An error
+  // reply does not make it fail.
   struct Link {
     std::function<void(std::span<const Bytes>)> add;
     std::function<MaybeStoreFailure(std::span<const ParsedReply>*)> talk;
   };
   explicit RedisStore(Link link) : link_(std::move(link)) {}
 
-  void note_fence(const MaybeStoreFailure& failed);  // with the answer to FENCE
-  // Queues a write that leaves the rest of its key alone. False: the whole row must be written.
+  // Learns from the answer to FENCE whether the store is Redis or Valkey.
+  void note_fence(const MaybeStoreFailure& failed);
+  // Queues a write of only the changed parts of the key. Returns false if the caller must write the
+  // whole row instead.
   bool add_write(Bytes key, const RowChange& change, int64_t expiry_ms) const;
 
-  // A loaded hash, or a key that exists although MGET has no value for it.
+  // A loaded hash, or a key that exists although MGET has returned no value for it.
   struct Loaded {
     Bytes key;
     LoadResult* result;
   };
-  // Adds the TTLs of fields, and fails the keys of another type.
+  // Adds the TTLs of their fields to loaded hashes. In a map of strings, it fails the load of each
+  // key that has another type.
   MaybeStoreFailure complete(std::span<const Loaded> loaded, bool has_hashes);
 
  private:
@@ -48,9 +53,10 @@ class RedisStore {
   void add_fields(Bytes key, const RowChange& change) const;
 
   const Link link_;
-  bool takes_parts_ = false;
-  std::optional<bool> may_be_redis_;  // nothing: no load has needed to know
-  int64_t next_question_ms_ = 0;      // monotonic; until then the server lacks the command
+  bool takes_parts_ = false;          // whether the answer to FENCE was that of Redis or Valkey
+  std::optional<bool> may_be_redis_;  // It is empty until a load needs to know.
+  // After the server has lacked a command, complete() asks nothing until this monotonic time.
+  int64_t next_question_ms_ = 0;
 };
 
 }  // namespace cobnut::store

@@ -1,4 +1,5 @@
-// Tells the operator where the order of writes holds, and where it cannot.
+// Tells the operator, in the log, between which maps the order of writes holds, and between which
+// it cannot.
 #pragma once
 
 #include <array>
@@ -9,8 +10,8 @@
 
 namespace cobnut::store {
 
-// `stores` share a writer with `store`, whose deletes reach some of them. `logged` is what the last
-// call has said.
+// `stores` are the maps that share a writer with `store`, and `reached` says which of them its
+// deletes can change. `logged` remembers the last message, so that it is not repeated.
 void log_relations(const Server& server, const Store& store,
                    const std::array<Store*, kMapNumbers>& stores,
                    const std::bitset<kMapNumbers>& reached, std::string& logged);

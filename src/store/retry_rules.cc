@@ -66,7 +66,7 @@ void BatchSize::note_failed(size_t keys) {
   if (singles_ > 0) singles_--;
 }
 
-// Each further half would wait for the slow statement again.
+// Halving the batch would run into the slow statement again with each half that has it.
 void BatchSize::note_cut_off(size_t keys) {
   constexpr size_t kSinglesMax = 128;
   if (keys > 1 && keys <= kSinglesMax) singles_ = keys;
@@ -84,7 +84,8 @@ WriteLimits WaitBudget::limits(int64_t statement_ms, int64_t cut_off_ms, int64_t
           std::min(4 * cut_off_ms, kWriteMostMs)};
 }
 
-// Waits in vain take a fifth of the time. Without any wait, a busy row would never be written.
+// At most a fifth of the writer's time goes to waits for locks that fail. Without any wait, a busy
+// row would never be written.
 void WaitBudget::note_try_again(const WriteLimits& limits, int64_t now_ms) {
   if (limits.lock_wait_ms == kPatientLockMs) short_waits_until_ms_ = now_ms + 4 * kPatientLockMs;
 }

@@ -24,7 +24,7 @@ using FailureKind = StoreFailure::Kind;
 
 }  // namespace
 
-// Calls f(Held&) for each step that is still there.
+// Calls f(Held&) for each step that is still in its outbox, and clears its is_under_way first.
 template <typename F>
 void Settlement::for_each_held(std::span<SentStep> steps, uint64_t role_epoch, F f) {
   for_each_step(server_, steps, role_epoch, stops_,
@@ -88,7 +88,8 @@ bool Settlement::settle(StepBatch& batch, bool is_rolled_back) {
 
 // ---- a unit that has failed by itself
 
-// False: the failure speaks against the store.
+// Decides whether the unit is retried, parked or given up. Returns false if the store, and not the
+// unit, seems to be to blame.
 bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   const StoreFailure& failure = *sent.result.failed;
   MapWriter& map = *sent.map;
@@ -120,7 +121,9 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   return false;
 }
 
-// A constraint may hold once the other writes are there. A SQL store has had all of a request.
+// A violated constraint may hold once other pending writes are stored, so the unit is parked and
+// retried after them. A write-through to a SQL store has had all writes of its request, and does
+// not wait for others.
 void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
   MapWriter& map = *sent.map;
   bool has_new_columns = false;
@@ -165,7 +168,7 @@ void Settlement::note_stored(Held& held) {
   remove_outbox_steps(server_, held.key, held.step->order,
                       is_paused(held.shard) ? nullptr : held.effects);
   if (is_last) {
-    // O19. A trigger may have changed the value, and the next patch must build on that.
+    // A trigger may have changed the value, and the next patch must build on the new one (O19).
     entry.lacks_defaults |=
         !map.is_through() && map.store.table.writes_run_code.load() &&
         !std::ranges::all_of(held.sent.change->bases, &RowChange::Basis::is_sum);
@@ -173,15 +176,18 @@ void Settlement::note_stored(Held& held) {
     entry.outcome = {};
     settle_entry(map, held.shard, held.key, held.effects);
   } else if (map.store.source.follows) {
-    map.store.note_outdated(held.key.bytes);  // F6
+    // The stored part must no longer hide the row, although the entry stays (F6).
+    map.store.note_outdated(held.key.bytes);
   }
-  if (held.sent.result.has_defaults && held.shard.outbox.find(held.key.bytes) != nullptr) {  // O17
+  // The row has got values that the key lacks, so a write that names one loads the row first (O17).
+  if (held.sent.result.has_defaults && held.shard.outbox.find(held.key.bytes) != nullptr) {
     held.shard.origins.set(held.key.bytes, {});
     held.shard.fetches.cancel(held.key.bytes);
   }
 }
 
-// A store that is no SQL gets only the last value of a key.
+// A failed write-behind joins the next step of its key if it is parked. It always does so for a
+// store other than SQL, which gets only the last value of a key.
 void Settlement::note_failure(Held& held) {
   const ChangeQueue::Trouble* const trouble =
       held.sent.is_judged ? queue_.find_trouble(held.sent.item.unit) : nullptr;
@@ -197,7 +203,7 @@ void Settlement::note_failure(Held& held) {
     set_aside(held, trouble->refusal->cause);
 }
 
-// O19
+// Handles a step whose row no longer has the value that the step has built on (O19).
 void Settlement::note_changed(Held& held) {
   const SentStep& sent = held.sent;
   ChangeQueue::Item* const item = queue_.find(sent.item.id);
@@ -227,7 +233,8 @@ void Settlement::note_changed(Held& held) {
   }
 }
 
-// The log keeps both steps. After a restart the first fails again, and joins the next one again.
+// Merges a failed step into the next step of its key. The AOF keeps both. So after a restart the
+// first one fails again, and is merged again.
 void Settlement::join_next(Held& held) {
   Outbox& outbox = held.shard.outbox;
   OutboxStep& step = *held.step;
@@ -261,11 +268,12 @@ void Settlement::give_up(StepBatch& batch) {
   const uint64_t unit = batch.steps[0].item.unit;
   const ChangeQueue::Trouble trouble = *queue_.find_trouble(unit);
   const StoreFailure& failure = *trouble.refusal;
-  ASSERT(!failure.ends_session());  // O11
+  // An outage is never a reason to give a write up (O11).
+  ASSERT(!failure.ends_session());
   for_each_held(batch.steps, batch.role_epoch, [&](Held& held) {
     if (batch.steps.size() == 1 && trouble.refused_number != 0 &&
         held.step->number != trouble.refused_number) {
-      queue_.forget_trouble(unit);  // a later SET has merged into it
+      queue_.forget_trouble(unit);  // A later SET has merged into the step, and may pass.
     } else if (held.entry.is_through) {
       fail_clients(held, failure);
     } else {
@@ -305,8 +313,9 @@ void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
 
 // ---- entries
 
-// This is a write, so it waits for the end of a pause. A predecessor's write-through goes only
-// here, after the fence: until then its batch may still land.
+// Removes an entry that has its answer, or sets it aside. That counts as a write, so it waits while
+// writes are paused. A predecessor's write-through is removed only here, after the fence, because
+// its batch may still land until then.
 void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   if (is_paused(shard)) {
@@ -314,13 +323,13 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
     return;
   }
   if (entry.answer == Answer::kRefused && !entry.is_through) {
-    // A store's own words must not pass for one of the reasons of O9.
+    // The text of a store's error must not be mistaken for a reason why an entry is outdated (O9).
     const std::string& cause = entry.outcome.error;
     const bool is_reason = std::ranges::count(outdated::kAll, cause) > 0;
     return set_outbox_entry_aside(server_, key, cause + (is_reason ? "." : ""), effects);
   }
   if (entry.answer == Answer::kStored && map.store.source.follows) {
-    report_row(map.store, shard, key);  // F6
+    report_row(map.store, shard, key);  // In a followed map, the key leaves with its entry (F6).
   } else if (entry.answer != Answer::kStored || entry.lacks_defaults) {
     map.context.forget(shard, key, effects);
   }
@@ -328,7 +337,7 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
 }
 
 void Settlement::settle_answered(MapWriter& map, uint64_t role_epoch) {
-  constexpr size_t kLooksMax = 1000;  // while a shard is held
+  constexpr size_t kLooksMax = 1000;  // entries that are visited under one lock of a shard
   if (server_.pauses_writes(monotonic_clock_ms())) return;
   map.has_answered_entries = false;
   const Bytes prefix = prefix_of_map(map.store.name);

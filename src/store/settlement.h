@@ -1,5 +1,6 @@
-// Draws the consequences of a store's answer, for the entries, their clients and the queue.
-// src/store/WRITES.md has the rules. Owner: the writer's thread.
+// Applies the store's answer to each step of a batch. It removes stored steps from their outboxes,
+// answers the clients that wait for them, and retries, parks or gives up the steps that have
+// failed. src/store/WRITES.md has the rules. Owner: the writer's thread.
 #pragma once
 
 #include <atomic>
@@ -14,16 +15,20 @@ class Settlement {
   Settlement(Server& server, ChangeQueue& queue, const std::atomic<bool>& stops)
       : server_(server), queue_(queue), stops_(stops) {}
 
-  // Each step has its result. `is_rolled_back`: a failure has left no doubt. Returns false if a
-  // failure speaks against the store.
+  // `is_rolled_back` says that a failed batch has certainly stored nothing. Returns false if the
+  // store, and not a key, seems to be to blame for a failure. REQUIRES: each step has its result.
   bool settle(StepBatch& batch, bool is_rolled_back);
-  void release(StepBatch& batch);  // It was not sent.
-  void give_up(StepBatch& batch);  // REQUIRES: it has one unit, which is doomed.
-  // Removes the entries that had to wait for the end of a pause, or for the fence.
+  // Makes the steps of a batch that was not sent pending again.
+  void release(StepBatch& batch);
+  // Fails the clients of a write-through, or sets a write-behind aside. REQUIRES: the batch has one
+  // unit, which is doomed.
+  void give_up(StepBatch& batch);
+  // Finishes the map's entries that need no more sending. They have stayed because writes were
+  // paused, or because the writer had not fenced yet.
   void settle_answered(MapWriter& map, uint64_t role_epoch);
 
  private:
-  // A step, while its shard is held.
+  // A step of the batch, with its place in the outbox. It is valid only while the shard is held.
   struct Held {
     SentStep& sent;
     Shard& shard;

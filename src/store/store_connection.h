@@ -15,33 +15,41 @@ namespace cobnut::store {
 
 class StoreConnection {
  public:
-  // `stops` ends each wait. So does a long silence, but much later than clients give up, since the
-  // answer still fills the cache.
+  // Each wait ends when `stops` is set, or when the store has been silent for long. That limit is
+  // much later than the clients' timeout, because a late answer still fills the cache.
   explicit StoreConnection(const std::atomic<bool>& stops) : stops_(stops) {}
   ~StoreConnection() { close(); }
   StoreConnection(const StoreConnection&) = delete;
   StoreConnection& operator=(const StoreConnection&) = delete;
 
-  void add(std::span<const Bytes> argv);
+  void add(std::span<const Bytes> argv);  // Queues a request for the next send().
   size_t added() const { return added_; }
-  // Connects if it has to, but fails unless number() is `required` or that is 0.
+  // Connects if there is no socket, and sets the timeout of the next requests. If `required` is not
+  // 0, it fails unless the socket of that number() is still open.
   MaybeStoreFailure prepare(StoreProgram& program, int64_t timeout_ms, uint64_t required);
-  MaybeStoreFailure tell(std::span<const Bytes> argv);  // one request, ahead of those added
-  void send(MaybeStoreFailure failed);  // Begins to send what was added, or fails it.
-  bool await_answer(int64_t wait_ms);   // true: it has come, or the connection has ended
+  // Sends one request at once and waits for its reply. The queued requests stay queued.
+  MaybeStoreFailure tell(std::span<const Bytes> argv);
+  // Begins to send the queued requests. With a failure, it discards them and reports that failure
+  // as their answer.
+  void send(MaybeStoreFailure failed);
+  // Returns true if all replies have come within this time, or the connection has ended.
+  bool await_answer(int64_t wait_ms);
+  // Waits for all replies, and parses them into replies().
   MaybeStoreFailure await_replies();
   const std::vector<ParsedReply>& replies() const { return replies_; }
 
-  uint64_t number() const { return socket_ >= 0 ? opened_ : 0; }  // Each socket has its own.
-  MaybeStoreFailure broken(std::string cause);                    // It closes the socket.
+  // Returns a number that is different for each socket, or 0 if none is open.
+  uint64_t number() const { return socket_ >= 0 ? opened_ : 0; }
+  // Closes the socket, and returns a failure with this cause.
+  MaybeStoreFailure broken(std::string cause);
   void close();
 
   static constexpr uint64_t kUnknownMap = UINT64_MAX;
-  uint64_t map_id = 0;  // the map that the next request concerns
+  uint64_t map_id = 0;  // the map that the last USE has selected on this socket
 
  private:
   static constexpr ReplyLimits kReplyLimits{
-      .bulk_bytes_max = 512 << 20, .elements_max = 1 << 20, .depth_max = 2};  // SCAN has depth 2
+      .bulk_bytes_max = 512 << 20, .elements_max = 1 << 20, .depth_max = 2};  // SCAN's reply nests.
 
   MaybeStoreFailure open(StoreProgram& program);
   void begin_transfer(std::string requests, size_t replies);
@@ -54,15 +62,16 @@ class StoreConnection {
   uint64_t opened_ = 0;
   std::string out_, in_;
   size_t added_ = 0;
-  std::vector<ParsedReply> replies_;  // views of in_
+  std::vector<ParsedReply> replies_;  // Their texts point into in_.
 
+  // The requests that are under way, and how much of their answer has come.
   struct Transfer {
     std::string requests;
-    size_t sent = 0;  // bytes
-    size_t replies = 0;
+    size_t sent = 0;     // how many bytes of them are sent
+    size_t replies = 0;  // how many replies are expected
     size_t complete_replies = 0, parsed_bytes = 0;
     ReplyParser parser{kReplyLimits};
-    int64_t heard_ms = 0;
+    int64_t heard_ms = 0;  // when the last byte was sent or received
     MaybeStoreFailure failed;
   } transfer_;
 };

@@ -1,4 +1,4 @@
-// What the threads of one map's store share.
+// The state that the loader, writer, follower and mirror threads of one map share.
 #pragma once
 
 #include <atomic>
@@ -25,12 +25,12 @@ struct StoreContext {
   StoreHealth health{store.name};
   std::atomic<bool> stops{false};
   TableColumns columns;
-  // The store reports its changes, and the reset with which that began has ended.
+  // Whether the store reports its changes, and the reset with which that stream began has ended.
   std::atomic<bool> has_stream{false};
   Worker loader_threads, follower_thread, mirror_thread;
 
-  // Runs f(Shard&, MapNumber, Effects*) when it has locked the shard. False: it has not run, since
-  // the store is not in force or is stopping.
+  // Locks the shard and runs f(Shard&, MapNumber, Effects*). Returns false without running `f` if
+  // the store is no longer in force, or is stopping.
   template <typename F>
   bool with_own_shard(size_t index, F f) {
     bool is_in_force = false;
@@ -42,7 +42,8 @@ struct StoreContext {
     if (!stops.load()) with_shard(server, index, run, &stops);
     return is_in_force;
   }
-  // The same for a write. It does not run either if the role has ended, or while writes are paused.
+  // Like with_own_shard(), for an `f` that changes keys. It also returns false without running `f`
+  // if the role has ended, or while writes are paused.
   template <typename F>
   bool change_own_shard(size_t index, uint64_t role_epoch, F f) {
     bool may = false;
@@ -53,7 +54,7 @@ struct StoreContext {
     };
     return with_own_shard(index, change) && may;
   }
-  // Takes a key out of memory, since it may differ from its row. REQUIRES: its shard is held.
+  // Removes a key from memory because it may differ from its row. REQUIRES: its shard is held.
   void forget(Shard& shard, const Key& key, Effects* effects) {
     if (!store.source.follows) return remove_key(server, 0, key, effects, Notifies::kNo);
     drop_row(shard, key);

@@ -1,4 +1,4 @@
-// Why a store has not done what the server asked.
+// Describes why a store has not done what the server asked.
 #pragma once
 
 #include <cstdint>
@@ -11,31 +11,32 @@ namespace cobnut::store {
 
 struct StoreFailure {
   enum class Kind : uint8_t {
-    kUnavailable,  // a later try may work. A write may have happened
-    kFenced,       // another server has this one's name
-    // The store has answered these, and the session goes on.
-    kRefused,   // it does not take a key or a value
-    kChanged,   // the row lacks the value that the write has built on
-    kFailed,    // the cause may lie in a key, or in the store
-    kTryAgain,  // a row is locked, or the request was not begun
-    kSlowDown,  // it asks for fewer requests
+    kUnavailable,  // The store cannot be used now. A write may have happened nevertheless.
+    kFenced,       // Another server has taken this server's name in the store.
+    // The remaining kinds are answers of a working store, so the session goes on.
+    kRefused,   // The store does not accept a key or a value.
+    kChanged,   // The row no longer has the value that the write has built on.
+    kFailed,    // The cause may lie in a key or in the store.
+    kTryAgain,  // A row is locked, or the store has not begun the request.
+    kSlowDown,  // The store asks for fewer requests.
   };
   Kind kind;
   std::string cause;
-  int64_t wait_ms = 0;       // kSlowDown; 0: it has not said how long
-  bool is_unstored = false;  // no write has happened, although the session ends
+  int64_t wait_ms = 0;  // the pause that kSlowDown asks for, or 0 if it names none
+  // Whether it is certain that nothing was written, though the session ends.
+  bool is_unstored = false;
 
   bool ends_session() const { return kind == Kind::kUnavailable || kind == Kind::kFenced; }
 };
-using MaybeStoreFailure = std::optional<StoreFailure>;  // nothing: it has worked
+using MaybeStoreFailure = std::optional<StoreFailure>;  // It is empty after a success.
 
-StoreFailure failure_in(Bytes error);  // parses an error reply
+StoreFailure failure_in(Bytes error);  // Parses an error reply of a store.
 // Whether this error of a Redis server says that it lacks the command, or that its ACL forbids it.
 inline bool is_unavailable_command(Bytes error) {
   return error.starts_with("ERR unknown command") || error.starts_with("NOPERM");
 }
 
-// The causes that the server finds by itself.
+// These are the causes of failures that the server detects by itself.
 constexpr char kUnexpected[] = "the store has sent an unexpected reply";
 constexpr char kStoreHasClosed[] = "the store has closed the connection";
 constexpr char kStoreIsSilent[] = "the store does not answer";

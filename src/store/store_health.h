@@ -1,5 +1,6 @@
-// How the store of one map has fared lately. Its threads report each query and each batch. After
-// five failures in a row, clients get the error at once instead of waiting for it. Any thread.
+// Tracks whether the store of one map works, and counts its requests. The map's threads report each
+// query and each batch. After five failures in a row the store has an outage: clients then get the
+// error at once, instead of waiting for it. Any thread may use this class.
 #pragma once
 
 #include <array>
@@ -17,28 +18,31 @@ class StoreHealth {
  public:
   explicit StoreHealth(const std::string& map_name);
 
-  // A store may answer queries and yet take no writes.
+  // Loads and writes are tracked apart, because a store may answer queries and yet take no writes.
   enum Side : uint8_t { kLoads, kWrites };
-  // What has worked or failed.
+  // The kind of operation that has worked or failed.
   enum class Operation : uint8_t {
     kSession,  // a ping or a fence
     kRequest,  // a query or a batch
-    kSameKey,  // a request whose keys may be the cause, or have failed before
+    kSameKey,  // a request whose keys may be to blame; only the first such failure counts
   };
-  // Only a request shows that requests work again, so only that is logged after they have failed.
+  // Ends a run of failures. If a request has failed, only a successful request is logged as the
+  // recovery, and a ping is not.
   void note_success(Side side, Operation what);
   void note_failure(Side side, Operation what, const std::string& cause);
-  // The writer's session works. So a few bad keys keep no write-through out for long.
+  // Notes that the writer's session works. After two seconds without a failure that counts, this
+  // ends an outage, so that a few bad keys cannot keep write-throughs out for long.
   void note_session(bool is_outbox_empty);
-  void note_duration(Side side, int64_t us);  // records how long one request took
-  void note_error(const std::string& cause);  // the error does not count against the store
+  void note_duration(Side side, int64_t us);  // Records how long one request took.
+  void note_error(const std::string& cause);  // Records an error that is not the store's fault.
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
 
   bool is_failing(Side side) const { return failures_in_a_row_[side].load() > 0; }
   bool is_fenced() const { return is_fenced_.load(); }
   std::string last_error() const;
-  std::string outage(Side side) const;  // the last error after five failures; else empty
+  // Returns the error that clients get during an outage, or an empty string if there is none.
+  std::string outage(Side side) const;
   StoreStats stats() const;
 
   std::atomic<uint64_t> loads{0}, rows_written{0};
@@ -54,9 +58,10 @@ class StoreHealth {
   mutable Mutex mutex_;
   std::string last_error_ GUARDED_BY(mutex_);
   int64_t refusal_logged_ms_ GUARDED_BY(mutex_) = 0;
-  int64_t counted_ms_ GUARDED_BY(mutex_) = 0;  // the last failure of writes that has counted
-  std::array<std::optional<Operation>, 2> logged_
-      GUARDED_BY(mutex_);  // the failure that the log tells of
+  // When the last failure of writes came that was counted towards an outage.
+  int64_t counted_ms_ GUARDED_BY(mutex_) = 0;
+  // For each side, the kind of the failure that was logged, until its recovery is logged too.
+  std::array<std::optional<Operation>, 2> logged_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut::store

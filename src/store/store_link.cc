@@ -166,13 +166,15 @@ MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
   return std::nullopt;
 }
 
-// O8. Own SQL, own programs and the hashes of version 0.1.0 get the whole row.
+// Returns true if the write names only the changed parts of its row (O8). A user's own SQL or
+// program gets the whole row, and so does a hash that version 0.1.0 has logged.
 bool StoreLink::sends_parts(const RowChange& change) const {
   return store_.takes_parts && change.kind == RowChange::Kind::kPut &&
          (change.scope != RowChange::Scope::kWhole || change.row.kind == StoreRow::Kind::kString);
 }
 
-// O19. A client that has made the key has built on a row without values.
+// Makes the write depend on the values that it has built on (O19). A client that has created the
+// key has built on a row without values.
 void StoreLink::add_conditions(const RowWrite& write) {
   const RowChange& change = *write.change;
   for (const RowChange::Basis& basis : change.bases) {
@@ -211,7 +213,7 @@ void StoreLink::add_parts(const RowWrite& write) {
   }
   const std::string pairs = std::to_string((argv.size() - head) / 2);
   argv[head - 1] = pairs;
-  // O16. A write that sets no value inserts nothing anyway.
+  // UPDATE never inserts a row (O16). A write that sets no value inserts nothing anyway.
   if (change.needs_row() && argv.size() > head) argv[2] = "UPDATE";
   argv.insert(argv.end(), removed.begin(), removed.end());
   add(argv);

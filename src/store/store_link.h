@@ -1,5 +1,6 @@
-// The queries that the server sends to the store of one map. The links of several maps may share a
-// connection. Every call waits for the answer, except begin_write(). Owner: one thread.
+// Turns the server's loads, writes and fences into the commands of a map's store, and parses the
+// replies. The links of several maps may share a connection. Every call waits for the answer,
+// except begin_write(). Owner: one thread.
 #pragma once
 
 #include <optional>
@@ -24,20 +25,23 @@ struct RowWrite {
   StoreLink* link;
   Bytes key;
   const RowChange* change;
-  // The key's last write in the same transaction, if nothing else can have changed the row since.
+  // The key's previous write in the same transaction, if nothing else can have changed the row
+  // since. The store need not check the values that this previous write has set.
   const RowChange* before = nullptr;
 
-  // begin_write() sets these.
-  std::optional<int64_t> expiry_ms;  // nothing: the row keeps its own
-  bool has_parts = false;
-  size_t commands = 0;
+  // begin_write() sets the remaining fields.
+  std::optional<int64_t> expiry_ms;  // It is empty if the row keeps its own expiry.
+  bool has_parts = false;            // whether only the changed parts are sent, with PUT
+  size_t commands = 0;               // how many replies within EXEC belong to this write
 };
 
-// All its links share a connection.
+// The writes of one batch. All their links share a connection.
 struct WriteTransaction {
   std::vector<RowWrite> writes;
-  std::vector<std::pair<StoreLink*, Bytes>> kept;  // keys whose rows no delete may destroy (O15)
-  bool may_reorder = false;                        // a refused write may wait for the later ones
+  // No delete of the transaction may destroy the rows of these keys (O15).
+  std::vector<std::pair<StoreLink*, Bytes>> kept;
+  // Whether the store may retry a refused write after the later writes of the transaction.
+  bool may_reorder = false;
   WriteLimits limits;
 };
 
@@ -47,42 +51,51 @@ struct RowWriteResult {
     std::optional<std::string> value;
   };
   MaybeStoreFailure failed;
-  bool has_defaults = false;  // the row has got cells that the write did not name
-  std::vector<Cell> changed;  // what the row has in place of the values that it has built on
+  bool has_defaults = false;  // whether the row has got values that the write did not name
+  // The current values of the cells that no longer have what the write has built on (O19).
+  std::vector<Cell> changed;
 };
 
 class StoreLink {
  public:
-  // `map_id` names the map on a shared connection. 0: the connection serves no other.
+  // `map_id` names the map on a shared connection. It is 0 if the connection serves no other map.
   StoreLink(StoreProgram& program, const Store& store, StoreConnection& connection,
             uint64_t map_id = 0);
   StoreLink(const StoreLink&) = delete;
   StoreLink& operator=(const StoreLink&) = delete;
 
-  // Keys have the prefix of their map, whether or not the store sees it.
   MaybeStoreFailure ping();
-  // Without a failure of the whole, each key has a result. Only HTTP lets some fail.
+  // Gives each key a result, unless the whole query fails. In all calls, keys have the prefix of
+  // their map, whether or not the store sees that prefix.
   MaybeStoreFailure load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
-  // REQUIRES: each link of the transaction holds its name.
+  // Sends the transaction, and does not wait for its answer. REQUIRES: each of its links has
+  // fenced.
   void begin_write(WriteTransaction& transaction);
-  // Waits for the answer to begin_write(), unless it has already come. After kChanged nothing is
-  // stored, and the results say why.
+  // Waits for the answer to begin_write(), unless it has already come. If it returns kChanged,
+  // nothing was stored, and the results name the cells that have changed.
   MaybeStoreFailure end_write(std::span<const RowWrite> writes,
                               std::vector<RowWriteResult>* results);
-  MaybeStoreFailure fence(Bytes name, Bytes owner);  // a store without FENCE passes
-  // Who has had the name since this owner.
+  // Takes the name by force, which ends the session of any other holder (O7). It also succeeds with
+  // a store that does not know FENCE.
+  MaybeStoreFailure fence(Bytes name, Bytes owner);
+  // Who had the name last: this owner (kKept), nobody that the store knows of (kFree), or another
+  // owner (kUsed).
   enum class Claim : uint8_t { kKept, kFree, kUsed };
   bool knows_claims() const { return source_.is_sql(); }
-  MaybeStoreFailure claim(Bytes name, Bytes owner, Claim* claim);  // REQUIRES: knows_claims()
-  MaybeStoreFailure join(Bytes name, Bytes owner);  // beside the link that has the name
-  MaybeStoreFailure columns(
-      std::optional<std::vector<std::string>>* names);  // nothing: it does not tell
-  MaybeStoreFailure catalog(TableCatalog* catalog);     // REQUIRES: knows_claims()
-  // Begins and ends with the cursor "0".
+  // Takes the name unless another server holds it. REQUIRES: knows_claims()
+  MaybeStoreFailure claim(Bytes name, Bytes owner, Claim* claim);
+  // Lets this link share the name that another link of this server holds.
+  MaybeStoreFailure join(Bytes name, Bytes owner);
+  // Reads the names of the table's columns. It leaves `names` alone if the store does not tell
+  // them.
+  MaybeStoreFailure columns(std::optional<std::vector<std::string>>* names);
+  MaybeStoreFailure catalog(TableCatalog* catalog);  // REQUIRES: knows_claims()
+  // Reads one page of the table's keys. A scan begins and ends with the cursor "0".
   MaybeStoreFailure scan(std::string* cursor, size_t count, std::vector<std::string>* keys);
+  // Returns true if the connection on which this link has fenced is gone.
   bool has_lost_name() const { return fenced_on_ != 0 && fenced_on_ != connection_.number(); }
   void forget_name() { fenced_on_ = 0; }
-  void release();  // The map leaves a shared connection.
+  void release();  // Removes the map from a shared connection.
 
  private:
   bool sends_parts(const RowChange& change) const;
@@ -94,22 +107,25 @@ class StoreLink {
   void add_conditions(const RowWrite& write);
   void add_parts(const RowWrite& write);
   MaybeStoreFailure find_expiries(std::span<RowWrite> writes);
-  // Sends what was added, and reads its replies. The first error among them is the failure.
+  // Sends the queued requests and reads their replies. The first error reply counts as the failure.
   MaybeStoreFailure exchange();
-  MaybeStoreFailure talk();  // the same, but it leaves the errors in the replies
+  // Like exchange(), but an error reply is no failure, and stays among the replies.
+  MaybeStoreFailure talk();
   int64_t usual_timeout_ms() const;
-  void ask(int64_t timeout_ms, bool selects_map);  // begins to send what was added
+  void ask(int64_t timeout_ms, bool selects_map);  // Begins to send the queued requests.
   MaybeStoreFailure select_map();
   MaybeStoreFailure broken(std::string cause) { return connection_.broken(std::move(cause)); }
 
   StoreProgram& program_;
   const Store& store_;
   const StoreSource& source_;
-  const std::string stripped_;  // the prefix that the store does not see
+  const std::string stripped_;  // the prefix of keys that the store does not see
   StoreConnection& connection_;
   const std::vector<ParsedReply>& replies_ = connection_.replies();
   const uint64_t map_id_;
-  uint64_t defined_on_ = 0, fenced_on_ = 0;  // numbers of the connection; 0: none
+  // The StoreConnection::number() of the socket on which the map was defined, and of the one on
+  // which it has fenced. Each is 0 if there is none.
+  uint64_t defined_on_ = 0, fenced_on_ = 0;
   RedisStore redis_{{[this](std::span<const Bytes> argv) { add(argv); },
                      [this](std::span<const ParsedReply>* replies) {
                        const MaybeStoreFailure failed = talk();

@@ -23,7 +23,8 @@ constexpr int64_t kLoaderSleepMs = 100;
 
 // A fill ends at this share of the tier's size, well before the collector begins to evict.
 constexpr uint64_t kFilledPercent = 75;
-constexpr int64_t kDemotionUs = 1000;  // for one row; then clients get their turn
+// The time to make room for one row, before clients get a turn.
+constexpr int64_t kDemotionUs = 1000;
 
 tier::Room demote_for_row(Server& server, DemotionRound round) {
   const tier::Tier* const file = server.tier.get();
@@ -68,7 +69,8 @@ void StoreLoader::wake() {
 
 bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
 
-// O7. A server that another one has fenced only reads.
+// No load may come before the fence (O7). A server that another one has fenced writes nothing, so
+// it may load.
 bool StoreLoader::may_ask() const {
   return !context_.store.writes() || context_.health.is_fenced() ||
          context_.store.progress.fenced_role_epoch.load() ==
@@ -199,7 +201,7 @@ void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
                       failure.cause);
 }
 
-// A row waits for the request that stands later in a pipeline.
+// The answer stays valid for a while, because its request may stand later in a pipeline.
 void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
   const Store& store = context_.store;
   load.answered_ms = monotonic_clock_ms();
@@ -213,7 +215,7 @@ void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
 
 // ---- MAP.LOAD
 
-// False: the fill has ended.
+// Loads the next page of the table. Returns false if the fill has ended.
 bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   if (context_.server.pauses.has(PauseReason::kIndexBehind)) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -249,7 +251,7 @@ bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   return false;
 }
 
-// They stand in the shards' tables as all loads do, so that a change cancels them (O3).
+// These loads are registered in the shards like all others, so that a change cancels them (O3).
 std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> keys) {
   Server& server = context_.server;
   std::vector<FetchPointer> loads;
@@ -302,7 +304,8 @@ tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left, Eff
                            load->role_epoch == server.replication.role_epoch.load() &&
                            load->row.makes_key(keys.now_ms()) && !keys.peek(key);
     if (!is_wanted) continue;
-    ASSERT(shard.outbox.unsent(key.bytes) == nullptr);  // O2, O3
+    // A change would have cancelled this load, so the row hides no unsent write (O2, O3).
+    ASSERT(shard.outbox.unsent(key.bytes) == nullptr);
     room = make_room_for_row(server, map);
     if (room != tier::Room::kYes) break;
     if (WriteBasis::matters_to(context_.store))

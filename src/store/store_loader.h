@@ -1,6 +1,6 @@
 // Asks the store of one map for the keys that clients miss, and fills the map for MAP.LOAD. A few
-// threads each send one query of up to 100 keys at a time. They never touch a shard for a miss:
-// the request that waits takes the answer into the keyspace (executor/stores/store_gate.h).
+// threads each send one query of up to 100 keys at a time. They lock no shard for a miss, because
+// the waiting request itself puts the answer into the keyspace (executor/stores/store_gate.h).
 #pragma once
 
 #include <atomic>
@@ -19,14 +19,16 @@ class StoreLoader {
 
   explicit StoreLoader(StoreContext& context) : context_(context) {}
 
-  // The first thread also tries a failing store once a second. The last one also fills the map.
+  // Runs one of the threads until the store stops. The first thread also pings a failing store once
+  // a second, and the last one also serves MAP.LOAD.
   void run(size_t index);
 
-  // -- any thread
-  bool submit(FetchPointer load);
+  // -- Any thread may call these.
+  bool submit(FetchPointer load);  // Queues a load. Returns false if the queue is full.
   void wake();
-  bool begin_fill();
+  bool begin_fill();  // Starts MAP.LOAD. Returns false if one is running already.
   bool is_filling() const { return is_filling_.load(); }
+  // Returns false while loads have to wait for the writer's fence (O7).
   bool may_ask() const;
 
  private:
@@ -41,6 +43,7 @@ class StoreLoader {
                            const StoreFailure& failure) const;
   void note_failure(const Fetch& load, const StoreFailure& failure);
   void answer(Fetch& load, StoreRow row, std::string error) const;
+  // The progress of one MAP.LOAD.
   struct Fill {
     std::string cursor = "0";
     uint64_t failed_rows = 0;
@@ -55,7 +58,7 @@ class StoreLoader {
   std::atomic<bool> is_filling_{false};
   Mutex mutex_;
   std::deque<FetchPointer> queued_ GUARDED_BY(mutex_);
-  std::string failed_key_ GUARDED_BY(mutex_);  // the last one that has failed by itself
+  std::string failed_key_ GUARDED_BY(mutex_);  // the last key whose load has failed by itself
 };
 
 }  // namespace cobnut::store

@@ -1,4 +1,5 @@
-// The columns of the table behind a map of hashes, as the writer has last seen them. Any thread.
+// The columns of the table behind a map of hashes, as the writer has last seen them. Any thread may
+// use this class.
 #pragma once
 
 #include <atomic>
@@ -19,16 +20,20 @@ namespace cobnut::store {
 
 class TableColumns {
  public:
-  bool lacks(Bytes field) const;  // false also while that is not known
-  std::optional<std::vector<std::string>> since(int64_t loaded_ms) const;  // Store::columns_since()
+  // Returns true if the columns are known, and none has this name.
+  bool lacks(Bytes field) const;
+  // Returns the columns that were first seen at or after this monotonic time. A key that was loaded
+  // then may lack them (O17). Returns nothing if the columns are not known yet.
+  std::optional<std::vector<std::string>> since(int64_t loaded_ms) const;
   size_t count() const { return count_.load(); }
-  // True: they differ from the last ones.
+  // Records the current columns, and returns true if they differ from the last ones.
   bool set(const std::vector<std::string>& names);
-  // A write to a column that was dropped since counts as if it had come before that. Returns the
-  // change without such fields; nullptr: it has none.
+  // Returns a copy of the change without the fields whose columns were dropped, or nullptr if it
+  // has no such field. The result is as if the write had come before the DROP COLUMN.
   std::shared_ptr<const RowChange> without_dropped(const RowChange& change) const;
 
-  // Requests that name an unknown field ask for a new look.
+  // A request that names an unknown field asks the writer to read the columns again. It then waits
+  // until has_answered() is true for the number that ask() has returned.
   uint64_t ask() { return asked_.fetch_add(1) + 1; }
   uint64_t asked() const { return asked_.load(); }
   bool has_answered(uint64_t query) const { return answered_.load() >= query; }
@@ -42,7 +47,8 @@ class TableColumns {
   std::atomic<int64_t> last_added_ms_{RowOrigin::kUnknown};
   mutable Mutex mutex_;
   std::optional<Names> names_ GUARDED_BY(mutex_);
-  // When each was first seen, on the monotonic clock. No load comes before the first look (O7).
+  // When each column was first seen, on the monotonic clock. The columns of the first look count as
+  // older than any load, because no load comes before the fence (O7).
   std::map<std::string, int64_t> added_ms_ GUARDED_BY(mutex_);
   Names dropped_ GUARDED_BY(mutex_);
   mutable Names unlogged_drops_ GUARDED_BY(mutex_);

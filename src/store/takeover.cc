@@ -14,8 +14,8 @@
 namespace cobnut::store {
 namespace {
 
-// Records of version 0.5.0 and older name no steps, and neither do those of a store that is no SQL.
-// All such writes go before the deletes, which could destroy them.
+// Gives a step to an entry whose records name none: those of version 0.5.0 and older, and those of
+// a store other than SQL. All such writes go before the deletes, which could destroy them.
 void make_step(Server& server, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   const bool deletes = entry.change->kind == RowChange::Kind::kDelete;
@@ -29,7 +29,8 @@ void make_step(Server& server, Shard& shard, const Key& key, Effects* effects) {
   if (server.stores.of(entry.map)->source.is_sql()) record_outbox_entry(server, key, effects);
 }
 
-// The answer to a batch of an earlier role was not noted (O14).
+// Any step may have been sent in an earlier role, whose answer was not noted. So all steps are in
+// doubt (O14).
 void recover_steps(Server& server, Shard& shard, MapNumber map, Effects* effects) {
   for (const auto& [name, entry] : shard.outbox.entries()) {
     if (entry.map != map || entry.change == nullptr) continue;
@@ -71,7 +72,8 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes s
   return set_aside;
 }
 
-// O17, O18: this process has not seen the rows of the keys and entries that stay.
+// This process has not loaded the keys and entries that stay. So it does not know which columns
+// they lack, or how their rows spell numbers (O17, O18).
 void forget_origins(Shard& shard, MapNumber map, bool keeps_keys) {
   shard.origins.set_usual(map, keeps_keys ? RowOrigin::kUnknown : RowOrigin::kThisRun);
   for (const auto& [name, entry] : shard.outbox.entries()) {
@@ -79,7 +81,7 @@ void forget_origins(Shard& shard, MapNumber map, bool keeps_keys) {
   }
 }
 
-// False: the walk has ended.
+// Drops the keys of the walk's next segment. Returns false if the walk has ended.
 bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk& walk,
                   Effects* effects) {
   const ShardMaps& maps = shard.keyspace.maps();
@@ -95,7 +97,8 @@ bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk
 
 }  // namespace
 
-// Near caches may have reported keys, whose loads will no longer come.
+// The reset forgets the reported keys, whose loads would have told the near caches. So it empties
+// those caches.
 void reset_mirror(StoreContext& context) {
   context.store.mirror->reset();
   warn_clients_of_map(context);

@@ -1,6 +1,7 @@
-// What a node does with a map that writes when it begins to be its master, after a start or a
-// failover, or finds that another server may have written (rules O6 and O9). Requests for the map
-// wait meanwhile.
+// Prepares a map that writes when this node becomes its master, after a start or a failover. A node
+// also does that when it finds that another server may have written to the store. The takeover
+// removes keys and sets aside outbox entries that may be older than their rows (O6, O9). Requests
+// for the map wait meanwhile.
 #pragma once
 
 #include "store/store_context.h"
@@ -8,21 +9,24 @@
 namespace cobnut::store {
 
 struct Takeover {
-  // Only the first start after a graceful stop is sure to have all changes. Otherwise the keys
-  // without an entry go, since the store may be newer.
+  // Whether the keys without an outbox entry stay in memory. They may stay only if this node is
+  // sure to have all changes, as at the first start after a graceful stop.
   bool keeps_keys = false;
-  // Why the entries may be older than their rows too; empty: they cannot be. Write-behind is then
-  // set aside, and write-through is given up.
+  // Why the outbox entries may be older than their rows too, or empty if they cannot be. With a
+  // reason, each write-behind is set aside, and each write-through is given up.
   Bytes stale_reason;
 };
 
-// False: it could not finish, since the role has changed or writes are paused. Call it again.
+// Returns false if it could not finish, because the role has changed or writes are paused. The
+// caller then calls it again.
 bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how);
-// Its last step, which a reset of a followed map shares: all keys without an unsent change go.
+// Removes all keys of the map that have no unsent change. A takeover ends with this, and the reset
+// of a followed map uses it too. Returns false if it could not finish.
 bool drop_all_rows(StoreContext& context, uint64_t role_epoch);
-// A mirror keeps its keys instead, and compares them (F14).
+// Makes a mirror compare all its keys with their rows, instead of dropping them (F14).
 void reset_mirror(StoreContext& context);
-// Outdates the map's loads, fails its WATCHes, and empties near caches. It changes no key.
+// Outdates the map's loads, fails its WATCHes, and empties the clients' near caches. It changes no
+// key. Returns false if the store is stopping or no longer in force.
 bool warn_clients_of_map(StoreContext& context);
 
 }  // namespace cobnut::store

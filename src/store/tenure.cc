@@ -25,7 +25,7 @@ constexpr char kFileName[] = "/stores.conf";
 constexpr int64_t kExpectedMs = 60'000;
 constexpr int64_t kSaveAgainMs = 1000;
 
-// The same after a restart, and another one for a copy of the directory.
+// Returns an id that is the same after a restart, but differs for a copy of the directory.
 std::string owner_of(const Options& options, const std::string& directory) {
   utsname machine{};
   uname(&machine);
@@ -78,7 +78,8 @@ size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   return heard.size();
 }
 
-// With a bus a replica starts as a replica, so only its promotion is judged.
+// Returns true if the next start may trust the AOF. With a cluster bus, a replica restarts as a
+// replica, so its entries are judged only when it is promoted.
 bool Tenure::is_current() const {
   const Stores& stores = server_.stores;
   const uint64_t role_epoch = server_.replication.role_epoch.load();

@@ -2,12 +2,12 @@
 // another server may have written since (rule O9). It is kept in the file stores.conf of `dir`:
 //
 //   format 1
-//   owner 4711...     who this server was for the stores (CLAIM)
-//   current yes       no: it was a replica, was fenced, or ran without the log
-//   replicas 2        so many could have been promoted
+//   owner 4711...     the id under which this server has claimed its stores
+//   current yes       "no" if it was a replica, was fenced, or ran without the AOF
+//   replicas 2        how many replicas it had, each of which may since have been promoted
 //
-// Only a server with a map that writes, and with a log in its directory, has the file. Without it,
-// as after version 0.1.0, a start trusts its log. Any thread that holds no shard.
+// Only a server with a map that writes, and with an AOF in its directory, has the file. A start
+// that finds no file trusts its AOF. Any thread that holds no shard may use this class.
 #pragma once
 
 #include <cstdint>
@@ -24,38 +24,40 @@ class Tenure {
   // Reads the file. REQUIRES: `dir` is the current directory.
   Tenure(Server& server, const Options& options);
 
-  // -- fixed
+  // -- These three do not change after construction.
   const std::string& owner() const { return owner_; }
-  bool has_moved() const { return has_moved_; }  // the last run had another owner
-  bool was_current() const { return was_current_; }
+  bool has_moved() const { return has_moved_; }      // whether the last run had another owner
+  bool was_current() const { return was_current_; }  // whether the last run's AOF can be trusted
 
-  // The replicas that this master should have. One that has gone is expected for another minute in
-  // which the stores work: had it been promoted, it would have fenced them by then.
+  // Returns how many replicas this master should have. One that has gone is expected until the
+  // stores have worked for another minute. If it had been promoted, it would have fenced this
+  // server by then.
   size_t expected_replicas() const;
-  // Those that are linked, and were heard since this monotonic time.
+  // Returns how many connected replicas were heard since this monotonic time.
   size_t replicas_heard_since(int64_t since_ms) const;
 
-  // These write the file if something has changed.
-  void follow();  // call it now and then
-  void expect_replica();
-  void note_takeover(const Store& store,
-                     uint64_t role_epoch);  // before it serves its first request
+  // -- These three write the file if its content has changed.
+  void follow();          // Records the current role and replicas. The server calls it regularly.
+  void expect_replica();  // Records that there is a replica, before that replica gets any data.
+  // Records that the store was taken over, before its map serves the first request in that role.
+  void note_takeover(const Store& store, uint64_t role_epoch);
 
  private:
   bool is_current() const NEEDS(mutex_);
   void save() NEEDS(mutex_);
 
   Server& server_;
-  const std::string directory_;  // absolute
+  const std::string directory_;  // an absolute path
   const std::string owner_;
   bool has_moved_ = false, was_current_ = true;
 
   mutable Mutex mutex_;
   size_t replicas_ GUARDED_BY(mutex_) = 0;
   int64_t had_replicas_ms_ GUARDED_BY(mutex_);
-  std::map<std::string, uint64_t> taken_over_ GUARDED_BY(mutex_);  // the last role of each store
-  std::string saved_ GUARDED_BY(mutex_);
-  int64_t failed_ms_ GUARDED_BY(mutex_) = 0;  // when save() last failed; 0: it has worked
+  // For the name of each store, the role epoch of its last takeover.
+  std::map<std::string, uint64_t> taken_over_ GUARDED_BY(mutex_);
+  std::string saved_ GUARDED_BY(mutex_);      // the content of the file
+  int64_t failed_ms_ GUARDED_BY(mutex_) = 0;  // when save() last failed, or 0 if it has worked
 };
 
 }  // namespace cobnut::store

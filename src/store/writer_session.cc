@@ -13,11 +13,11 @@ namespace cobnut::store {
 namespace {
 
 constexpr int64_t kIdleMs = 100;
-constexpr int64_t kSoonMs = 5;  // while it waits for the server itself
+constexpr int64_t kSoonMs = 5;  // the sleep while the session waits for the server itself
 constexpr int64_t kCheckEveryMs = 1000;
 // A replica connects and acknowledges once a second.
 constexpr int64_t kReplicaSilenceMs = 2000, kReplicaReturnMs = 5000;
-constexpr int64_t kClaimsMostMs = 60'000;  // for a cluster whose lease never ends
+constexpr int64_t kClaimsMostMs = 60'000;  // the longest wait for a name, if a lease never ends
 
 }  // namespace
 
@@ -55,7 +55,7 @@ std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
   return is_open_ ? std::nullopt : std::optional<int64_t>(0);
 }
 
-// ---- O6 and O9
+// ---- Taking over (O6, O9)
 
 bool WriterSession::has_unsent_entries() const {
   const MapNumber map = server_.maps.table()->find(context_.store.name);
@@ -63,7 +63,8 @@ bool WriterSession::has_unsent_entries() const {
   return load.keys.load() > load.set_aside.load();
 }
 
-// Nothing: that is not known yet.
+// Returns false if a further replica is missing at `until_ms`, and so may have been promoted.
+// Returns nothing while it is too early to tell.
 std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int64_t until_ms,
                                                      int64_t now_ms) {
   const size_t expected = server_.cluster.has_bus() ? 0 : context_.tenure.expected_replicas();
@@ -75,7 +76,8 @@ std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int
   return !has_lost_more;
 }
 
-// Nothing: it waits for replicas, which show by their return that they were not promoted.
+// Decides which takeover a new role needs. Returns nothing while it waits for the replicas, which
+// show by their return that they were not promoted.
 std::optional<Takeover> WriterSession::judge_role(uint64_t role_epoch, int64_t now_ms) {
   const Stores& stores = server_.stores;
   if (role_epoch != stores.first_role_epoch) {
@@ -102,7 +104,7 @@ bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
   if (!pending_takeover_) return is_role_judged_;
   context_.store.progress.taken_over.store(UINT64_MAX);
   if (!take_over(context_, role_epoch, *pending_takeover_)) return false;
-  // The next start trusts the log from here on, so that must have what was set aside.
+  // The next start will trust the AOF from here on. So the disk must know what was set aside.
   const bool awaits_disk =
       !pending_takeover_->stale_reason.empty() && server_.aof.gates_replies.load();
   const uint64_t position = awaits_disk ? server_.aof.log->appended() : 0;
@@ -124,9 +126,10 @@ void WriterSession::suspect_other_writer() {
   pending_takeover_ = Takeover{.stale_reason = outdated::kReplaced};
 }
 
-// While this node had no session, a promoted replica may have come, written and gone. False: no
-// batch may go yet. Only write-behind with pending entries waits until the replicas are heard
-// again. Otherwise it is enough that they were heard recently: write-through has waiting clients.
+// While this node had no session, a promoted replica may have come, written and gone. Returns false
+// if no batch may go yet. Only write-behind with pending entries waits until the replicas are heard
+// again. Otherwise it is enough that they were heard recently, because write-through has waiting
+// clients.
 bool WriterSession::check_gap(int64_t now_ms) {
   if (gap_ended_ms_ == 0) return true;
   const bool waits = context_.store.source.write == StoreWrite::kBehind && has_unsent_entries();
@@ -139,7 +142,7 @@ bool WriterSession::check_gap(int64_t now_ms) {
   return *are_back;
 }
 
-// ---- O7
+// ---- Fencing (O7)
 
 void WriterSession::take_by_force() {
   forces_next_fence_ |= context_.health.is_fenced();
@@ -148,14 +151,14 @@ void WriterSession::take_by_force() {
 
 std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) {
   Store& store = context_.store;
-  answer_columns(context_.columns.asked());  // nobody waits for a store that is unavailable
+  answer_columns(context_.columns.asked());  // No request waits for an unavailable store.
   // A server that has only just come waits until the name is free. One that was replaced does not.
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
   if (was_fenced && !forces_next_fence_ && !is_newcomer) return kIdleMs;
   if (server_.pauses.now().has_any_of({PauseReason::kFailover, PauseReason::kClusterFailover}))
     return kSoonMs;
-  // It lasts at most a second if clients wait, or if the store answers the loader again.
+  // The back-off lasts at most a second if clients wait, or if the store answers loads again.
   const bool is_patient = store.source.write == StoreWrite::kBehind && !server_.stores.drains() &&
                           context_.health.is_failing(StoreHealth::kLoads);
   const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
@@ -183,10 +186,11 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   look_at_columns();
   store.progress.fenced_role_epoch.store(role_epoch);
   wake_loader_();
-  return 0;  // the lease may have ended meanwhile
+  return 0;  // The next round checks the lease, which may have ended meanwhile.
 }
 
-// A store of the user's own knows no CLAIM. Its PING may tell that another server has the name.
+// A user's own program does not know CLAIM. But its answer to PING may tell that another server has
+// the name.
 MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   const Store& store = context_.store;
   const bool is_node = server_.cluster.has_bus();
@@ -300,8 +304,8 @@ void WriterSession::fail(const StoreFailure& failure) {
   wake_loader_();
 }
 
-// With a bus the lease tells who may write. One that was renewed after the refusal shows that the
-// holder of the name is a predecessor.
+// Reacts to another server's holding the name. With a cluster bus, the lease tells who may write:
+// if it was renewed after the refusal, the holder is a predecessor, and is fenced by force.
 void WriterSession::step_down() {
   if (server_.cluster.has_bus()) {
     if (refused_until_ms_ == 0) {

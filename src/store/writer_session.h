@@ -1,8 +1,11 @@
-// Makes this node the one writer of a map's store, and keeps it so: it takes the map over (O6, O9)
-// and fences (O7). Times are monotonic. Owner: the writer's thread.
+// Makes this node the only writer of a map's store, and keeps it so. In each new role it takes the
+// map over (takeover.h). Then it fences: it takes the map's name in the store, so that no late
+// batch of an earlier writer can land (O7).
 //
-// Only a promotion or an operator takes the name by force. After a start or a lost session the node
-// claims it, which fails while another server holds it.
+// Only a promotion, a start in a cluster or an operator takes the name by force. After any other
+// start, or a lost session, the node claims the name. A claim fails while another server holds it.
+//
+// Times are monotonic. Owner: the writer's thread.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +17,9 @@
 
 namespace cobnut::store {
 
-// The maps of a writer share these. While a slow write occupies the first, the second one shares
-// its names and does all else. If a session ends meanwhile, both close, and no new one opens before
-// that write has its outcome.
+// The connections that all maps of a writer share. While a slow write occupies the first one, the
+// second one holds the same names and carries all other requests. If a session ends meanwhile, both
+// close, and no new one opens before the slow write has its outcome.
 struct WriterConnections {
   explicit WriterConnections(const std::atomic<bool>& stops) : first(stops), second(stops) {}
   StoreConnection& current() { return has_second ? second : first; }
@@ -27,13 +30,14 @@ struct WriterConnections {
 
   StoreConnection first, second;
   bool has_second = false;
-  int64_t second_due_ms = 0;  // after a failure to open it
-  size_t maps = 1;
+  int64_t second_due_ms = 0;  // After a failure to open the second, the next try waits until then.
+  size_t maps = 1;            // how many maps share the connections
 };
 
 class WriterSession {
  public:
-  // `map_id`: as for StoreLink. `wake_loader`: called when it has fenced, or has failed.
+  // `map_id` names the map on a shared connection, and is 0 if the connection serves no other map.
+  // The session calls `wake_loader` when it has fenced, or has failed.
   WriterSession(StoreContext& context, WriterConnections& connections, uint64_t map_id,
                 std::function<void()> wake_loader)
       : context_(context),
@@ -43,29 +47,38 @@ class WriterSession {
         link_(context.program, context.store, connections.first, map_id),
         second_(context.program, context.store, connections.second, map_id) {}
 
-  // Each takes the next step, and returns how long to sleep before another one. After nothing from
-  // the first, which needs no store, call the second. After nothing from that, batches may go.
+  // Takes the map over if the role is new, which needs no store. Returns how long to sleep before
+  // the next call, or nothing if the caller may go on to advance().
   std::optional<int64_t> prepare(uint64_t role_epoch);
+  // Opens the session, or checks that it is alive. Returns how long to sleep before the next call,
+  // or nothing if batches may be sent.
   std::optional<int64_t> advance(uint64_t role_epoch);
-  // Rises with each session, so that the writer can forget what it had planned.
+  // Returns how many sessions were opened so far. The writer notices a new session by it.
   uint64_t number() const { return number_; }
   bool is_open() const {
     return is_open_ && !link_.has_lost_name() &&
            !(connections_.has_second && second_.has_lost_name());
   }
+  // Returns true if this node is still a serving master in this role, and the map is not stopping.
   bool leads(uint64_t role_epoch) const;
 
   StoreLink& link() { return connections_.has_second ? second_ : link_; }
-  bool join_second();  // false: there is no second connection now
+  // Makes the second connection share the map's name. Returns false if it cannot.
+  bool join_second();
   void release() { link_.release(); }
 
-  void end(const StoreFailure& failure);  // after a batch that ends_session()
-  bool survives();                        // after such a batch of other maps too
-  void note_success() { failures_ = 0; }
-  void recover_outbox();   // It takes the map over again, and keeps its keys.
-  void take_by_force();    // MAP.STORE RETRY
-  bool look_at_columns();  // true: they have changed
-  void look_at_catalog();  // unless it has done so just now
+  // Closes the session after a batch of this map has failed in a way that ends sessions.
+  void end(const StoreFailure& failure);
+  // Pings the store after such a failure, and returns true if this map's session is still open.
+  bool survives();
+  void note_success() { failures_ = 0; }  // Ends the back-off between attempts to open.
+  // Makes the next prepare() take the map over again, without dropping its keys.
+  void recover_outbox();
+  // For MAP.STORE RETRY: ends the back-off, and takes the name back if another server has it.
+  void take_by_force();
+  // Reads the table's columns, and returns true if they have changed.
+  bool look_at_columns();
+  void look_at_catalog();  // Reads the catalog, unless it has just done so.
 
  private:
   bool finish_takeover(uint64_t role_epoch, int64_t now_ms);
@@ -80,7 +93,7 @@ class WriterSession {
   void close();
   void step_down();
   void suspect_other_writer();
-  bool has_unsent_entries() const;  // those that are set aside do not count
+  bool has_unsent_entries() const;  // Entries that are set aside do not count.
 
   StoreContext& context_;
   Server& server_;
@@ -91,18 +104,24 @@ class WriterSession {
 
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t role_began_ms_ = 0;
-  bool is_role_judged_ = false;
+  bool is_role_judged_ = false;  // whether it is decided what takeover this role needs
   std::optional<Takeover> pending_takeover_;
 
   bool is_open_ = false;
   bool forces_next_fence_ = false;
   uint64_t number_ = 0;
-  int64_t gap_ended_ms_ = 0;  // when a session began whose predecessor is unknown; 0: it is known
-  size_t written_off_ = 0;    // replicas whose loss has set the outbox aside already
-  int64_t refused_until_ms_ = 0;  // in a cluster: the lease at the first refusal of a claim
-  int64_t checked_ms_ = 0;        // when the session and the columns were last checked
-  int64_t catalog_due_us_ = 0;
-  uint32_t failures_ = 0;  // in a row
+  // When the current session began, if another server may have written just before it. It is 0 once
+  // that is ruled out or dealt with.
+  int64_t gap_ended_ms_ = 0;
+  // How many replicas were missing at the last check. Their loss does not set the outbox aside
+  // again.
+  size_t written_off_ = 0;
+  // In a cluster, when the lease would have ended at the time that a claim was first refused. If
+  // the node still leads after that, it takes the name by force.
+  int64_t refused_until_ms_ = 0;
+  int64_t checked_ms_ = 0;      // when the session and the columns were last checked
+  int64_t catalog_due_us_ = 0;  // The catalog is not read again before this time.
+  uint32_t failures_ = 0;       // how often in a row the session has failed
   int64_t failed_ms_ = 0;
 };
 

@@ -19,7 +19,7 @@ namespace {
 // pg_basebackup takes two senders and a slot, and a standby that returns takes one of each.
 constexpr size_t kSpareSenders = 3, kSpareSlots = 2;
 constexpr size_t kWriterSessionsMax = 2;  // the second one exists while a write is slow
-constexpr size_t kMastersOfCluster = 3;   // at least; a configuration does not have their number
+constexpr size_t kMastersOfCluster = 3;   // the minimum; a configuration does not tell their number
 
 struct DatabaseLimit {
   std::string resource, place;
@@ -48,7 +48,8 @@ size_t demand_of_master(const DatabaseLimit& limit) {
   return sum;
 }
 
-// Empty: there is room. The servers that run now may be those of this configuration, or others.
+// Returns a warning, or an empty string if the limit leaves room. The servers that run now may be
+// those of this configuration, or others.
 std::string shortage_of(const std::string& name, const DatabaseLimit& limit, bool is_cluster) {
   const size_t each = demand_of_master(limit);
   const size_t ours = std::max(each * (is_cluster ? kMastersOfCluster : 1), limit.ours + each);

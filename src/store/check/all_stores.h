@@ -1,4 +1,4 @@
-// The part of --check-config that asks the stores, and joins their answers.
+// The part of --check-config that asks the store of each map, and joins their answers.
 #pragma once
 
 #include <string>
@@ -9,10 +9,10 @@
 namespace cobnut::store {
 
 struct StoresVerdict {
-  std::vector<std::string> problems;  // one for each store that cannot work
-  std::vector<std::string> notes;     // the stores that are unavailable, and the sizes of mirrors
+  std::vector<std::string> problems;  // one text for each store that cannot work
+  std::vector<std::string> notes;     // which stores are unavailable, and how large mirrors are
   std::vector<std::string> warnings;
-  std::string scripts;  // one for each database, which a comment names
+  std::string scripts;  // the SQL that each database lacks, under a comment that names it
 };
 StoresVerdict check_all_stores(const Options& options);
 

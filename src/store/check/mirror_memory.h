@@ -1,4 +1,5 @@
-// How much memory the tables of mirrors need, and whether the limits allow it.
+// Estimates for --check-config how much memory the tables of mirrors need, and whether the
+// configured limits allow that.
 #pragma once
 
 #include <span>

@@ -1,5 +1,5 @@
-// Finds the maps whose keys go stale by the server's own writes. A cascade or a trigger changes
-// their rows, and they neither follow their store nor have a `ttl`.
+// Finds the maps whose keys can go stale through the server's own writes. That happens if a cascade
+// or a trigger changes their rows, and they neither follow their store nor have a `ttl`.
 #pragma once
 
 #include <map>
@@ -18,12 +18,13 @@ namespace cobnut::store {
 
 struct MapAndCatalog {
   MapDefinition map;
-  std::shared_ptr<const TableCatalog> catalog;  // nullptr: it has not been read
+  std::shared_ptr<const TableCatalog> catalog;  // It is nullptr if it has not been read.
 };
-// A warning for each such map, by its name. Pure.
+// Returns a warning for each such map, by the map's name. It has no side effects.
 std::map<std::string, std::string> side_effect_warnings(std::span<const MapAndCatalog> maps);
 
-// Logs them for the maps in force, once for each map. Any thread that holds no shard.
+// Logs these warnings for the maps in force, once for each map. Any thread that holds no shard may
+// call it.
 void log_side_effects(const Server& server);
 
 }  // namespace cobnut::store

@@ -14,7 +14,8 @@
 namespace cobnut::store {
 namespace {
 
-// A statement has escapes of its own.
+// A SQL statement is kept as it is, because cobnut-store has escaped it. Other lines are made
+// printable.
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
   for (const Bytes tag :

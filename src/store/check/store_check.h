@@ -1,4 +1,4 @@
-// What --check-config finds out about the store of one map.
+// Asks the store of one map whether it can work, for --check-config.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@ namespace cobnut::store {
 
 struct StoreCheck {
   enum class Outcome : uint8_t { kGood, kUnavailable, kWrong } outcome;
-  std::string cause;  // printable
-  std::map<Bytes, std::vector<std::string>>
-      report;  // by the tags of store_protocol/store_protocol.h
+  std::string cause;  // why the outcome is not kGood, in printable characters
+  // The lines that cobnut-store has reported, by their tags (store_protocol/store_protocol.h).
+  std::map<Bytes, std::vector<std::string>> report;
 
   std::span<const std::string> all(Bytes tag) const;
   std::string first(Bytes tag) const { return all(tag).empty() ? "" : all(tag).front(); }

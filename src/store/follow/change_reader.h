@@ -1,5 +1,6 @@
-// Reads what a store sends on its stream of changes: RESP3 replies, and the pushes of Redis's
-// client tracking. It yields a push key by key, since Redis may put millions into one. Pure.
+// Parses what a store sends on its stream of changes: RESP3 replies, and the pushes of Redis's
+// client tracking. It returns a push key by key, because Redis may put millions of keys into one.
+// It does no I/O.
 #pragma once
 
 #include <cstdint>
@@ -11,15 +12,15 @@ namespace cobnut::store {
 
 struct StreamItem {
   enum class Kind : uint8_t {
-    kKey,      // this row has changed
-    kAllKeys,  // any row may have changed
-    kReply,    // with its text if it is a simple or a verbatim string
+    kKey,      // The row of the key in `text` has changed.
+    kAllKeys,  // Any row may have changed.
+    kReply,    // This is a reply. It has a text if it is a simple or a verbatim string.
     kError,
     kIncomplete,
     kMalformed,
   };
   Kind kind;
-  Bytes text;  // a view of the input
+  Bytes text;  // It points into the input.
 };
 
 class ChangeReader {
@@ -27,7 +28,8 @@ class ChangeReader {
   static constexpr size_t kTextBytesMax = 1 << 20;
   static constexpr uint64_t kElementsMax = uint64_t{1} << 32;
 
-  // Takes what it has understood off the front of `input`, also before kIncomplete.
+  // Returns the next item, and removes the parsed bytes from the front of `input`. It may also
+  // remove bytes when it returns kIncomplete.
   StreamItem next(Bytes* input);
   // Whether the reply to HELLO has named Redis or Valkey.
   bool is_of_redis() const { return is_of_redis_; }
@@ -41,7 +43,7 @@ class ChangeReader {
   ReplyParser parser_{
       {.bulk_bytes_max = kTextBytesMax, .elements_max = kElementsMax, .allows_resp3 = true}};
   Expects expects_ = Expects::kMessage;
-  uint64_t left_ = 0;  // elements of the current message
+  uint64_t left_ = 0;  // how many elements of the current message are still to come
   bool is_of_redis_ = false;
 };
 

@@ -21,16 +21,18 @@ class ChangeStream {
   ChangeStream(const ChangeStream&) = delete;
   ChangeStream& operator=(const ChangeStream&) = delete;
 
-  // After an error of any call, the caller closes the stream.
-  Status open(int64_t timeout_ms);  // asks the store to begin. REQUIRES: !is_open()
+  // Asks the store to begin a stream. After an error of this or any other call, the caller closes
+  // the stream. REQUIRES: !is_open()
+  Status open(int64_t timeout_ms);
   void close();
-  int socket() const { return socket_; }  // to poll; -1: it is closed
+  int socket() const { return socket_; }  // The caller polls it. It is -1 while closed.
   bool is_open() const { return socket_ >= 0; }
   bool has_begun() const { return is_open() && greetings_ == 0; }
 
   Status ping();  // REQUIRES: has_begun() and !awaits_pong()
   bool awaits_pong() const { return awaits_pong_; }
 
+  // What read() has seen: the start of the stream, a report that any row may have changed, a PONG.
   struct Events {
     bool has_begun = false, has_all_keys = false, has_pong = false;
   };
@@ -46,19 +48,19 @@ class ChangeStream {
 
   StoreProgram& program_;
   int socket_ = -1;
-  int greetings_ = 0;         // the replies that are still to come before the stream begins
-  int64_t begins_by_ms_ = 0;  // monotonic
+  int greetings_ = 0;         // how many replies are still to come before the stream begins
+  int64_t begins_by_ms_ = 0;  // the monotonic deadline for these replies
   bool awaits_login_ = false, awaits_pong_ = false, awaits_counts_ = false;
   // Redis reports no key for SWAPDB, so its count of that command is read before each PING.
   struct CommandCounts {
     uint64_t swaps, infos;
   };
-  std::optional<CommandCounts> counts_;  // nothing: the store does not tell them
+  std::optional<CommandCounts> counts_;  // It is empty if the store does not report them.
   ChangeReader reader_;
   std::string unread_;
 };
 
-// For --check-config: whether a store on a unix socket begins a stream.
+// Tries for --check-config whether a store on a unix socket begins a stream.
 StoreCheck check_stream(const MapDefinition& map);
 
 }  // namespace cobnut::store

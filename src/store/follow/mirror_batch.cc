@@ -19,7 +19,7 @@ std::vector<Key> sorted_keys(std::span<const std::string> names) {
   return keys;
 }
 
-// A client's write may cancel a load.
+// A client's write may cancel a load, so a key can need several attempts.
 bool MirrorBatch::run(std::span<const std::string> names) {
   constexpr int kAttemptsMax = 8;
   std::vector<Key> keys = sorted_keys(names);
@@ -95,7 +95,7 @@ bool MirrorBatch::apply_loads() {
   return true;
 }
 
-// False: writes have to wait.
+// Puts the rows into memory. Returns false, and does nothing, if writes have to wait now.
 bool MirrorBatch::apply_slice(std::span<const Load> slice, std::span<Shard* const> shards,
                               Effects* effects) {
   const Keyspace& first = shards[0]->keyspace;
@@ -159,7 +159,7 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
   put(keys, key, row);
 }
 
-// `row` is nullptr if there is none.
+// Makes the key equal to `row`, which is nullptr if the table has no such row.
 void MirrorBatch::put(Keys& keys, const Key& key, const StoreRow* row) {
   const bool is_new = !keys.peek(key);
   if (!is_new) remove_unless_equal(server_, store_, key, row);

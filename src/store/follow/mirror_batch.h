@@ -1,6 +1,6 @@
-// Loads some marked keys of a mirror, and makes memory equal to their rows. Its
-// fetches stand in the shards' tables as those of commands do, so the same rules cancel and outdate
-// them (O3). Owner: the mirror's thread.
+// Loads some marked keys of a mirror, and makes memory equal to their rows. Its loads are
+// registered in the shards like those of commands. So a client's write cancels them, and a reported
+// change outdates them (O3). Owner: the mirror's thread.
 #pragma once
 
 #include <span>
@@ -13,11 +13,11 @@
 
 namespace cobnut::store {
 
-// The keys in the order of their shards, each once.
+// Returns the keys in the order of their shards, without duplicates.
 std::vector<Key> sorted_keys(std::span<const std::string> names);
 
 // Calls f(Shard&, const Key&) for each of these sorted keys, and locks a shard once for many of
-// them. False: the store is no longer in force.
+// them. Returns false if the store is stopping or no longer in force.
 template <typename F>
 bool for_each_locked(StoreContext& context, std::span<const Key> keys, F f) {
   constexpr size_t kSliceKeys = 256;
@@ -40,17 +40,18 @@ class MirrorBatch {
   MirrorBatch(StoreContext& context, StoreLoader& loader, uint64_t role_epoch, uint64_t resets)
       : context_(context), loader_(loader), role_epoch_(role_epoch), resets_(resets) {}
 
-  // True: each key has its row, or is among `failed`. False: the map is shut, or was reset.
+  // Returns true if each key now equals its row, or is among `failed`. Returns false if the batch
+  // had to stop, for example because the map was reset.
   bool run(std::span<const std::string> names);
 
-  std::vector<std::string> failed;  // They keep their marks, and are not served.
-  MirrorState trouble = MirrorState::kWhole;
-  size_t row_bytes = 0;
+  std::vector<std::string> failed;            // These keys keep their marks, and are not served.
+  MirrorState trouble = MirrorState::kWhole;  // why the first key has failed, if any has
+  size_t row_bytes = 0;                       // the total size of the loaded rows
 
  private:
   struct Load {
     Key key;
-    FetchPointer fetch;  // nullptr: the database need not be asked
+    FetchPointer fetch;  // It is nullptr if the database need not be asked.
   };
 
   bool is_current(int64_t now_ms) const;
@@ -69,9 +70,9 @@ class MirrorBatch {
   Mirror& mirror_ = *store_.mirror;
   const uint64_t role_epoch_, resets_;
   std::vector<Load> loads_;
-  std::vector<Key> cancelled_;
+  std::vector<Key> cancelled_;  // A write has cancelled their loads, so they are loaded again.
   bool is_last_attempt_ = false, is_crowded_ = false;
-  ReadAhead cold_;
+  ReadAhead cold_;  // It reads the values on disk that have to be compared with their rows.
 };
 
 }  // namespace cobnut::store

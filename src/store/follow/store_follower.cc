@@ -23,10 +23,11 @@ namespace {
 constexpr int64_t kOpenEveryMs = 1000;
 constexpr int64_t kPingEveryMs = 1000, kPingsPerBound = 4;
 constexpr int64_t kFollowerSleepMs = 50;
-constexpr int64_t kStalledSleepMs = 10;  // while it may not change keys
+constexpr int64_t kStalledSleepMs = 10;  // the sleep while the follower may not change keys
 constexpr size_t kScheduledPerRound = 4096;
 
-// F5: a key goes a tenth early, so that the gate need not wait for its drop.
+// Without a stream, a key is dropped a tenth before max-stale, so that no request has to wait for
+// its drop (F5).
 int64_t life_ms(int64_t max_stale_ms) { return max_stale_ms - max_stale_ms / 10; }
 
 }  // namespace
@@ -136,7 +137,8 @@ void StoreFollower::run() {
   stream_.close();
 }
 
-// False: it may not change keys now. It then leaves the stream unread, so nothing piles up here.
+// Returns false if the follower may not change keys now. It then leaves the stream unread, so that
+// no reports pile up here.
 bool StoreFollower::round() {
   if (const uint64_t role_epoch = server_.replication.role_epoch.load();
       std::exchange(role_epoch_, role_epoch) != role_epoch) {
@@ -217,7 +219,8 @@ void StoreFollower::read_stream() {
   has_pong_ |= events.has_pong;
   if (events.has_begun) {
     log::info("store", "map '%s' follows its store", printable(store_.name).c_str());
-    want_reset("a new stream has begun");  // F3
+    // The changes between two streams are unknown (F3).
+    want_reset("a new stream has begun");
     confirmed_ms_ = next_ping_ms_ = now_ms;
   }
   if (events.has_all_keys) want_reset("the store has reported that any row may have changed");
@@ -232,7 +235,9 @@ void StoreFollower::note_change(Bytes row_key, int64_t now_ms) {
   drops_.add(key);
   if (store_.source.loads() || expires_keys_.load()) return;
   const MutexLock lock(mutex_);
-  schedule_.add(key, {now_ms + max_stale_ms_, confirmed_ms_ + max_stale_ms_});  // F9
+  // The application may still set a value that it has read before this change. So the key is
+  // dropped a second time (F9).
+  schedule_.add(key, {now_ms + max_stale_ms_, confirmed_ms_ + max_stale_ms_});
 }
 
 // The keys stay until max-stale has passed, or a new stream begins.
@@ -250,7 +255,7 @@ void StoreFollower::end_stream(const std::string& cause) {
 
 // ---- drops
 
-// False: some have to wait.
+// Drops the reported and the scheduled keys. Returns false if some have to wait.
 bool StoreFollower::drop_keys() {
   const int64_t now_ms = monotonic_clock_ms();
   const size_t keys_max = drops_.size() + kScheduledPerRound;
@@ -274,7 +279,8 @@ bool StoreFollower::drop_keys() {
   return drops_.empty();
 }
 
-// F4
+// Lets the map be served until max-stale after the last time up to which memory has all commits
+// (F4).
 void StoreFollower::extend_freshness() {
   ASSERT(drops_.empty() && reset_cause_.empty());
   if (has_pong_) confirmed_ms_ = std::max(confirmed_ms_, pinged_ms_);
@@ -337,13 +343,13 @@ bool StoreFollower::try_reset(bool leads) {
   return leads && reset();
 }
 
-// It changes no key, so it need not wait while writes are paused.
+// The warning changes no key, so it need not wait while writes are paused.
 bool StoreFollower::warn_clients() {
   if (!has_warned_) has_warned_ = warn_clients_of_map(context_);
   return has_warned_;
 }
 
-// F10: the keys with an outbox entry count as reported. False: it could not finish.
+// Treats the keys with an outbox entry as reported (F10). Returns false if it could not finish.
 bool StoreFollower::drop_written_keys() {
   if (!store_.writes()) return true;
   PendingDrops written;
@@ -364,17 +370,17 @@ bool StoreFollower::drop_written_keys() {
   return written.empty();
 }
 
-// False: it could not finish.
+// Returns false if it could not finish, because the role has ended or writes are paused.
 bool StoreFollower::reset() {
   const bool has_stream = stream_.has_begun();
   if (store_.mirror != nullptr) {
-    store_.mirror->reset();  // F14
+    store_.mirror->reset();  // A mirror keeps its keys, and compares them (F14).
     store_.mirror->set_has_stream(has_stream);
   } else if (!drop_all_rows(context_, role_epoch_)) {
     return false;
   }
   if (!drop_written_keys()) return false;
-  // F9: a reset that will be repeated stands for all second drops. The repetition does not.
+  // A reset that will be repeated replaces all second drops (F9). The repetition itself does not.
   const bool is_first = std::exchange(repeats_reset_, false) || !has_stream;
   DropSchedule old;  // it is freed outside of the mutex
   MutexLock lock(mutex_);

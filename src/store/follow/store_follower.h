@@ -1,8 +1,10 @@
 // Keeps one map within max-stale of its store, on a thread of its own. src/store/FOLLOW.md has the
 // rules.
 //
-// Each round reads the stream, drops the keys that are reported or scheduled, and only then extends
-// the map's Freshness. If that runs out, or any row may have changed, it resets the map.
+// Each round reads the store's stream of changes, and drops the keys that are reported or
+// scheduled. Only then does it extend the time until which the map may be served
+// (server_state/freshness.h). If that time runs out, or any row may have changed, it resets the
+// map: no key is trusted any more.
 #pragma once
 
 #include <atomic>
@@ -26,15 +28,16 @@ class PendingDrops {
   size_t size() const { return keys_.size(); }
   bool empty() const { return keys_.empty(); }
   void clear();
-  // Drops them (F1). Some stay pending if the role has ended, or while writes are paused.
+  // Drops the keys, or marks them in a mirror (F1, F11). Some stay pending if the role has ended,
+  // or while writes are paused.
   void carry_out(StoreContext& context, uint64_t role_epoch);
 
  private:
-  static constexpr size_t kSliceKeys = 256;  // dropped under one lock, in about 100 us
+  static constexpr size_t kSliceKeys = 256;  // Dropping so many holds a shard for about 100 us.
 
   struct Pending {
     Position position;
-    size_t begin, size;  // in names_
+    size_t begin, size;  // where the key's name is in names_
   };
   void drop_slice(const Store& store, Shard& shard, MapNumber map, size_t first);
 
@@ -50,15 +53,18 @@ class StoreFollower {
   StoreFollower(const StoreFollower&) = delete;
   StoreFollower& operator=(const StoreFollower&) = delete;
 
-  Status prepare();  // before run()
-  void run();        // rounds, until the store stops
+  Status prepare();  // Call it before run().
+  void run();        // Runs rounds until the store stops.
 
-  // -- any thread
+  // -- Any thread may call these.
   void wake() const;
-  SignalPointer sync();  // see Store::sync()
-  // A load of the key begins, or the application has written it (F5). REQUIRES: its shard is held.
+  // For MAP.SYNC: returns a signal that fires when memory shows all commits from before this call.
+  SignalPointer sync();
+  // Notes that a load of the key begins, or that the application has written it. Without a stream,
+  // the key is then scheduled to go within max-stale (F5). REQUIRES: its shard is held.
   void note_arrival(Bytes key);
-  void note_outdated(Bytes key);  // see Store::note_outdated()
+  // Makes the next round treat the key as if the store had reported it (F6).
+  void note_outdated(Bytes key);
   FollowStats stats() const;
 
  private:
@@ -66,9 +72,9 @@ class StoreFollower {
 
   // Reported keys that a mirror has yet to load. Until then memory is no fresher than `as_of_ms`.
   struct Reloads {
-    uint64_t marked = 0;  // as Mirror::marked()
+    uint64_t marked = 0;  // They are loaded when Mirror::settled() reaches this number.
     int64_t as_of_ms = 0;
-    std::vector<SignalPointer> syncs = {};
+    std::vector<SignalPointer> syncs = {};  // These MAP.SYNC calls wait for the loads.
   };
 
   bool round();
@@ -96,34 +102,34 @@ class StoreFollower {
   Server& server_;
   Store& store_;
   const Bytes prefix_ = prefix_of_map(store_.name);
-  int wake_fd_ = -1;  // an eventfd
+  int wake_fd_ = -1;  // This eventfd wakes the thread from poll().
 
-  // any thread
-  // F5: the last reset had no stream, so each key that arrives is scheduled to go.
+  // -- Any thread may use these fields.
+  // Whether the last reset had no stream. Each key that arrives is then scheduled to go (F5).
   std::atomic<bool> expires_keys_{false};
-  std::atomic<int64_t> shown_as_of_ms_{kNone};
+  std::atomic<int64_t> shown_as_of_ms_{kNone};  // how fresh the map is, for the statistics
   Counter invalidations_, resets_;
   mutable Mutex mutex_;
   DropSchedule schedule_ GUARDED_BY(mutex_);
-  std::set<std::string> outdated_ GUARDED_BY(mutex_);  // each has had an outbox entry
-  SignalPointer next_sync_ GUARDED_BY(mutex_);         // it waits for the next PING
+  std::set<std::string> outdated_ GUARDED_BY(mutex_);  // the keys from note_outdated()
+  SignalPointer next_sync_ GUARDED_BY(mutex_);  // the signal of the syncs that need a new PING
   std::string last_reset_ GUARDED_BY(mutex_), stream_error_ GUARDED_BY(mutex_);
 
-  // the follower's thread; times are monotonic
+  // -- The remaining fields belong to the follower's thread. Times are monotonic.
   ChangeStream stream_{context_.program};
   PendingDrops drops_;
-  std::deque<Reloads> reloads_;  // at most one for each PONG within max-stale
+  std::deque<Reloads> reloads_;  // It has at most one element for each PONG within max-stale.
   std::string reported_key_;
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t max_stale_ms_ = 0;
   int64_t next_open_ms_ = 0, next_ping_ms_ = 0, pinged_ms_ = 0;
-  std::vector<SignalPointer> syncs_;  // they wait for the PONG
-  bool has_pong_ = false;             // it counts when the drops before it are done
-  int64_t confirmed_ms_ = 0;          // no report of an earlier commit is outstanding
-  Bytes reset_cause_;                 // empty: no reset is due. Else the gate is shut
-  bool repeats_reset_ = false;
-  int64_t repeated_reset_ms_ = kNone;  // the end of the reset that is to be repeated
-  bool has_warned_ = false;            // since the gate was last open
+  std::vector<SignalPointer> syncs_;  // These MAP.SYNC calls wait for the next PONG.
+  bool has_pong_ = false;       // A PONG has come, and counts once the drops before it are done.
+  int64_t confirmed_ms_ = 0;    // The store has reported all commits from before this time.
+  Bytes reset_cause_;           // why a reset is due, or empty. The map is not served meanwhile.
+  bool repeats_reset_ = false;  // whether that reset may have to be repeated after max-stale (F9)
+  int64_t repeated_reset_ms_ = kNone;  // when the reset ended that is still to be repeated
+  bool has_warned_ = false;            // whether clients were warned since the map was last served
 };
 
 }  // namespace cobnut::store
