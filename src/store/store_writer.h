@@ -1,6 +1,6 @@
 // Sends the outboxes of all maps that share a SQL database, on a thread of its own. Any other store
-// has a writer to itself. Write-through is write-behind without a delay, whose replies wait. So both
-// use the same queue, order and retries.
+// has a writer to itself. Write-through is write-behind without a delay, whose replies wait. So
+// both use the same queue, order and retries.
 //
 // The writer works in rounds, and each stage of a round has a class of its own:
 //

@@ -16,7 +16,8 @@ class BatchJudge {
   explicit BatchJudge(WriterContext& writer) : writer_(writer) {}
 
   // A step that has neither passed nor failed by itself stays in the queue, and is sent again in a
-  // smaller batch. REQUIRES: the batch was sent, and its answer has come or its connection has ended.
+  // smaller batch.
+  // REQUIRES: the batch was sent, and its answer has come or its connection has ended.
   void judge(StepBatch& batch);
 
  private:
