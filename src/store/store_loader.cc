@@ -105,7 +105,9 @@ void StoreLoader::run(size_t index) {
       ask(link, query);
       if (context_.store.mirror != nullptr) context_.mirror_thread.wake();
     } else if (index == 0 && is_due) {
-      if (const MaybeStoreFailure failed = link.ping()) {
+      const MaybeStoreFailure failed = link.ping();
+      if (context_.stops.load()) return;  // The stop fails a ping, and the store is not to blame.
+      if (failed) {
         context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
                                      failed->cause);
       } else {
@@ -189,6 +191,7 @@ bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPoin
 // One key that fails again and again makes no outage, and neither does a store that answers.
 void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
   using Kind = StoreFailure::Kind;
+  if (context_.stops.load()) return;
   StoreHealth& health = context_.health;
   if (failure.kind == Kind::kRefused)
     return health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
