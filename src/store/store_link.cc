@@ -89,8 +89,13 @@ MaybeStoreFailure StoreLink::ping() {
 MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
   const bool has_hashes = store_.has_hashes;
   std::vector<Bytes> mget = {"MGET"};
-  for (const Bytes key : keys)
-    has_hashes ? add({"HGETALL", row_key(key)}) : mget.push_back(row_key(key));
+  for (const Bytes key : keys) {
+    if (has_hashes) {
+      add({"HGETALL", row_key(key)});
+    } else {
+      mget.push_back(row_key(key));
+    }
+  }
   if (!has_hashes) add(mget);
   // The expiry also tells a row of NULLs from none, which only a write needs to know.
   const bool asks_expiry =
@@ -145,7 +150,8 @@ MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
     add({"PEXPIRETIME", row_key(write.key)});
     asking.push_back(&write);
   }
-  if (MaybeStoreFailure failed = asking.empty() ? MaybeStoreFailure() : exchange()) return failed;
+  if (asking.empty()) return std::nullopt;
+  if (MaybeStoreFailure failed = exchange()) return failed;
   for (size_t i = 0; i < asking.size(); i++) {
     const RowChange& change = *asking[i]->change;
     const ParsedReply& reply = replies_[i];
@@ -160,21 +166,25 @@ MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
   return std::nullopt;
 }
 
-// O8. Own SQL, own programs and the hashes of version 0.1.0 get the whole row.
+// Returns true if the write names only the changed parts of its row (O8). A user's own SQL or
+// program gets the whole row, and so does a hash that version 0.1.0 has logged.
 bool StoreLink::sends_parts(const RowChange& change) const {
   return store_.takes_parts && change.kind == RowChange::Kind::kPut &&
          (change.scope != RowChange::Scope::kWhole || change.row.kind == StoreRow::Kind::kString);
 }
 
-// O19. A client that has made the key has built on a row without values.
+// Makes the write depend on the values that it has built on (O19). A client that has created the
+// key has built on a row without values.
 void StoreLink::add_conditions(const RowWrite& write) {
   const RowChange& change = *write.change;
   for (const RowChange::Basis& basis : change.bases) {
     const bool is_known = write.before != nullptr && write.before->fields.contains(basis.field);
     if (is_known || !change.fields.contains(basis.field)) continue;
-    basis.old&& change.scope != RowChange::Scope::kCreate
-        ? add({"WAS", row_key(write.key), basis.field, *basis.old})
-        : add({"WAS", row_key(write.key), basis.field});
+    if (basis.old && change.scope != RowChange::Scope::kCreate) {
+      add({"WAS", row_key(write.key), basis.field, *basis.old});
+    } else {
+      add({"WAS", row_key(write.key), basis.field});
+    }
   }
 }
 
@@ -203,7 +213,7 @@ void StoreLink::add_parts(const RowWrite& write) {
   }
   const std::string pairs = std::to_string((argv.size() - head) / 2);
   argv[head - 1] = pairs;
-  // O16. A write that sets no value inserts nothing anyway.
+  // UPDATE never inserts a row (O16). A write that sets no value inserts nothing anyway.
   if (change.needs_row() && argv.size() > head) argv[2] = "UPDATE";
   argv.insert(argv.end(), removed.begin(), removed.end());
   add(argv);
@@ -244,8 +254,11 @@ void StoreLink::begin_write(WriteTransaction& transaction) {
       return connection_.send(std::move(failed));
   }
   const WriteLimits& limits = transaction.limits;
-  source_.is_sql() ? add({"MULTI", to_text(limits.lock_wait_ms), to_text(limits.statement_ms)})
-                   : add({"MULTI"});
+  if (source_.is_sql()) {
+    add({"MULTI", to_text(limits.lock_wait_ms), to_text(limits.statement_ms)});
+  } else {
+    add({"MULTI"});
+  }
   if (transaction.may_reorder) add({"REORDER"});
   for (const auto& [link, key] : transaction.kept) {
     link->add_use();
@@ -255,7 +268,11 @@ void StoreLink::begin_write(WriteTransaction& transaction) {
     write.link->add_use();
     write.has_parts = write.link->sends_parts(*write.change);
     const size_t before = connection_.added();
-    write.has_parts ? write.link->add_parts(write) : write.link->add_whole(write);
+    if (write.has_parts) {
+      write.link->add_parts(write);
+    } else {
+      write.link->add_whole(write);
+    }
     write.commands = write.has_parts ? 1 : connection_.added() - before;
   }
   add({"EXEC"});
@@ -293,7 +310,11 @@ MaybeStoreFailure StoreLink::end_write(std::span<const RowWrite> writes,
 
 MaybeStoreFailure StoreLink::fence(Bytes name, Bytes owner) {
   fenced_on_ = 0;
-  knows_claims() ? add({"FENCE", name, owner}) : add({"FENCE", name});
+  if (knows_claims()) {
+    add({"FENCE", name, owner});
+  } else {
+    add({"FENCE", name});
+  }
   MaybeStoreFailure failed = exchange();
   redis_.note_fence(failed);
   if (is_unknown_command(failed)) return ping();
