@@ -150,6 +150,29 @@ void explain_threads(const Options& options, size_t threads, size_t cpus) {
                threads, cpus);
 }
 
+// The error is the reply to CONFIG SET.
+Status move_client_ports(const Options& before, const Options& after, Acceptor& acceptor) {
+  const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
+  if (!port_moves && after.bind == before.bind) return Ok{};
+  const Status moved = acceptor.move(after);
+  if (moved.ok()) return Ok{};
+  log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
+  const Bytes port = after.port != before.port ? "port" : "tls-port";
+  return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
+                    : config_set_failed("bind", "Failed to bind to specified addresses.");
+}
+
+// A port that cannot follow the new `bind` keeps its addresses, and does not fail CONFIG SET.
+void move_other_ports(const Options& options, Services& services) {
+  const auto warn_of = [](const char* port, const Status& moved) {
+    if (moved.ok()) return;
+    log::warning("server", "%s keeps its old addresses: %s", port, moved.error().c_str());
+  };
+  if (services.master_port) warn_of("master-port", services.master_port->follow_bind(options));
+  warn_of("sentinel-port", services.sentinel.follow_bind(options));
+  if (services.bus != nullptr) warn_of("cluster-port", services.bus->follow_bind(options));
+}
+
 // What CONFIG SET asks of the process (Server::apply).
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {
@@ -175,23 +198,17 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
     services.tls.undo();
     return followed;
   }
-  const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
-  const bool moves = after.bind != before.bind || port_moves;
-  Status moved = services.master_port ? services.master_port->follow_options(after) : Ok{};
-  if (moved.ok() && moves) moved = acceptor.move(after);
-  if (moved.ok()) {
-    services.replicator.follow_options(after);
-    services.sentinel.follow_options(after);
-    if (services.bus != nullptr) services.bus->follow_options(before, after);
-    return Ok{};
+  if (Status moved = move_client_ports(before, after, acceptor); !moved.ok()) {
+    static_cast<void>(aof.follow(after, before));
+    services.tls.undo();
+    return moved;
   }
-  static_cast<void>(aof.follow(after, before));
-  if (services.master_port) static_cast<void>(services.master_port->follow_options(before));
-  services.tls.undo();
-  log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
-  const Bytes port = after.port != before.port ? "port" : "tls-port";
-  return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
-                    : config_set_failed("bind", "Failed to bind to specified addresses.");
+  if (after.bind != before.bind) move_other_ports(after, services);
+  services.replicator.follow_options(after);
+  if (services.master_port) services.master_port->follow_options(after);
+  services.sentinel.follow_options(after);
+  if (services.bus != nullptr) services.bus->follow_options(after);
+  return Ok{};
 }
 
 // A log collector then reads the output, often with stderr mixed in. It expects no plain text.

@@ -8,11 +8,10 @@
 #include <atomic>
 #include <latch>
 #include <memory>
-#include <string>
-#include <vector>
+#include <span>
 
+#include "io/listener_set.h"
 #include "io/sockets.h"
-#include "io/stream.h"
 #include "net/loop_thread.h"
 
 namespace cobnut {
@@ -29,7 +28,7 @@ constexpr Bytes kProtectedModeText =
 
 std::shared_ptr<ClientInfo> describe_client(int fd, SocketAddresses addresses);
 
-class Acceptor final : public Listener::Owner {
+class Acceptor final : private ListenerSet::Owner {
  public:
   Acceptor(Server& server, std::span<const std::unique_ptr<LoopThread>> loops)
       : server_(server), loops_(loops) {}
@@ -55,52 +54,19 @@ class Acceptor final : public Listener::Owner {
   size_t clients() const;
 
  private:
-  class Rebind;
-  // A TCP socket that listens, by the address and port that it was asked for.
-  struct Bound {
-    std::string address;
-    int64_t port;
-    bool tls;
-    int fd = -1;
-
-    bool is_like(const Bound& other) const {
-      return address == other.address && port == other.port && tls == other.tls;
-    }
-  };
-  // The owner of the listeners of tls-port.
-  class TlsPort final : public Listener::Owner {
-   public:
-    explicit TlsPort(Acceptor& acceptor) : acceptor_(acceptor) {}
-
-   private:
-    void on_accept(int fd, bool) override { acceptor_.admit(fd, false, true); }
-    void on_accept_error(int error) override { acceptor_.on_accept_error(error); }
-    Acceptor& acceptor_;
-  };
-
-  static std::vector<Bound> wanted_by(const Options& options);
-  static Status open(const Options& options, std::vector<Bound> before, std::vector<Bound>& now);
-  void add_listener(const Bound& bound);
-  void replace(const std::vector<Bound>& added, const std::vector<Bound>& removed);
-  void on_accept(int fd, bool unix_socket) override { admit(fd, unix_socket, false); }
-  void admit(int fd, bool unix_socket, bool tls);
+  Status listen_on_ports(const Options& options);
+  void on_accept(int fd, Transport transport) override;
   void admit(std::shared_ptr<ClientInfo> info);
   void on_accept_error(int error) override;
   void refuse(int fd, Bytes text);
-  void resume();  // goes on after running out of descriptors
   void close();
 
   Server& server_;
   std::span<const std::unique_ptr<LoopThread>> loops_;
-  TlsPort tls_port_{*this};
-  std::vector<std::unique_ptr<Listener>> listeners_;
-  std::vector<std::unique_ptr<Listener>> retired_;  // closed; destroyed on the next tick
-  bool paused_ = false;
+  ListenerSet listeners_{*this};
   bool stopped_ = false;
   std::latch closed_{1};
   std::atomic<uint64_t> uncounted_refusals_{0};  // The first loop adds them to its counter.
-
-  std::vector<Bound> bound_;  // for move(); the descriptors live as long as their listeners
 };
 
 }  // namespace cobnut

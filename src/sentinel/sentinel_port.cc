@@ -11,22 +11,23 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/mutex.h"
 #include "io/descriptor_budget.h"
+#include "io/listener_set.h"
 #include "io/sockets.h"
 #include "io/tls.h"
 #include "sentinel/connection.h"
 #include "sentinel/events.h"
 #include "server_state/server.h"
+#include "shard/mailbox.h"
 
 namespace cobnut::sentinel {
 namespace {
 
-constexpr int64_t kTickMs = 1000;  // A listener that has failed is tried again after this time.
+constexpr int64_t kTickMs = 1000;  // After a failed accept, the next tick tries again.
 constexpr size_t kReadBytes = 4 << 10;
 // This port takes at most a third of the process's descriptors, and leaves the rest to the server.
 constexpr size_t kDescriptorShare = 3;
@@ -39,65 +40,43 @@ constexpr Bytes kProtected =
 
 }  // namespace
 
-// What other threads have for the port's thread. The bus shares it, and may outlive the loop.
-class SentinelPort::Inbox {
- public:
-  struct Mail {
-    std::optional<Settings> settings;  // take() leaves these to take_settings().
-    std::optional<Cluster::Answer> handover;
-    bool stops = false;
-  };
-
-  template <typename Change>  // (Mail&)
-  void post(const Change& change) {
-    const MutexLock lock(mutex_);
-    change(mail_);
-    if (loop_ != nullptr) loop_->wake();
-  }
-  Mail take() {
-    const MutexLock lock(mutex_);
-    return {.handover = std::exchange(mail_.handover, {}), .stops = mail_.stops};
-  }
-  std::optional<Settings> take_settings() {
-    const MutexLock lock(mutex_);
-    return std::exchange(mail_.settings, {});
-  }
-  void set_loop(Loop* loop) {
-    const MutexLock lock(mutex_);
-    loop_ = loop;
-  }
-
- private:
-  Mutex mutex_;  // a leaf
-  Mail mail_ GUARDED_BY(mutex_);
-  Loop* loop_ GUARDED_BY(mutex_) = nullptr;
-};
-
 // A turn of the loop reads the sockets. Then it takes the newest view, publishes its events, and
 // runs the requests. So a reply is never older than its request, or than an event before it.
-class SentinelPort::Service final : private Loop::Hooks,
-                                    private Listener::Owner,
+class SentinelPort::Service final : private Mailbox,
+                                    private Loop::Hooks,
+                                    private ListenerSet::Owner,
                                     private Connection::Home {
  public:
-  Service(Server& server, std::shared_ptr<Inbox> inbox, Settings settings)
-      : server_(server),
-        inbox_(std::move(inbox)),
-        settings_(std::move(settings)),
-        view_(server.cluster.group->view()) {}
+  Service(Server& server, Settings settings)
+      : server_(server), settings_(std::move(settings)), view_(server.cluster.group->view()) {}
+  ~Service() override { discard_all(); }
 
-  Status listen();
   void run();
 
+  // -- any thread
+  ListenerSet& listeners() { return listeners_; }
+  void post_settings(const Settings& settings) {
+    post_call([this, settings] { settings_ = settings; });
+  }
+  void post_stop() {
+    post_call([this] { ends_ = true; });
+  }
+  using Mailbox::post_call;
+
  private:
-  bool before_poll() override { return ready_.empty(); }
+  void wake() override { loop_.wake(); }
+  bool before_poll() override { return ready_.empty() && prepare_sleep(); }
   void after_poll() override;
-  void on_timer() override;
+  void on_timer() override { listeners_.tick(); }
   void on_alarm() override {}
 
-  void on_accept(int fd, bool) override;
+  void on_accept(int fd, Transport) override;
   void on_accept_error(int error) override;
 
-  const GroupView& view() const override { return *view_; }
+  const GroupView& view() const override {
+    ASSERT(runs_requests_);  // At other times the view may be older than the request (rule 2).
+    return *view_;
+  }
   const Settings& settings() const override { return settings_; }
   size_t connected_clients() const override { return connections_.size(); }
   int64_t uptime_seconds() const override {
@@ -110,73 +89,32 @@ class SentinelPort::Service final : private Loop::Hooks,
   void on_input(uint64_t id) override { ready_.insert(id); }
   void on_closed(uint64_t id) override { connections_.erase(id); }
 
-  void follow_settings();
-  void listen_again();
-  void close_listeners();
+  void read_mail();
   bool make_room();
   void follow_view();
+  void serve_ready();
   void end_handover(const Cluster::Answer& answer);
   void stop();
 
   Server& server_;
-  const std::shared_ptr<Inbox> inbox_;
   Settings settings_;
   FailoverGroup::View view_;
   EventSource events_;
 
-  std::vector<std::string> bind_;  // the value that listeners_ follow
-  std::vector<std::unique_ptr<Listener>> listeners_;
-  std::vector<std::unique_ptr<Listener>> retired_;  // They are closed, and go in the next turn.
-  std::string listen_error_;                        // the last one that the log has
-  std::map<uint64_t, Connection> connections_;      // by their ids, so the oldest is first
-  std::set<uint64_t> ready_;                        // These are served after the poll.
+  ListenerSet listeners_{*this};
+  std::map<uint64_t, Connection> connections_;  // by their ids, so the oldest is first
+  std::set<uint64_t> ready_;                    // These are served after the poll.
   uint64_t last_id_ = 0;
   std::optional<uint64_t> handover_client_;  // It waits for the answer of the bus.
+  bool runs_requests_ = false;  // The turn has published its events, and now serves clients.
+  bool ends_ = false;
 
   std::array<char, kReadBytes> read_buffer_{};
   Arena scratch_;
   Loop loop_{*this};
 };
 
-// ---- listening
-
-// After an error nothing listens.
-Status SentinelPort::Service::listen() {
-  bind_ = settings_.bind;
-  std::vector<std::unique_ptr<Listener>> opened;
-  Listener::Owner& owner = *this;
-  for (const std::string& address : settings_.bind) {
-    Result<std::optional<int>> fd = listen_tcp(address, settings_.port, settings_.backlog);
-    if (!fd.ok()) return Error{"sentinel-port: " + fd.error()};
-    if (fd->has_value()) opened.push_back(std::make_unique<Listener>(owner, **fd, false));
-  }
-  if (opened.empty()) return Error{"sentinel-port: bind names no address of this machine"};
-  listeners_ = std::move(opened);
-  return Ok{};
-}
-
-void SentinelPort::Service::listen_again() {
-  close_listeners();
-  const Status opened = listen();
-  const std::string error = opened.ok() ? "" : opened.error();
-  if (std::exchange(listen_error_, error) != error && !opened.ok())
-    log::warning("sentinel", "%s; trying again each second", error.c_str());
-  for (const auto& listener : listeners_) listener->start(loop_);
-}
-
-// shutdown() frees the address at once, although the descriptor stays open for a turn.
-void SentinelPort::Service::close_listeners() {
-  for (auto& listener : listeners_) {
-    listener->close();
-    shutdown(listener->fd(), SHUT_RDWR);
-    retired_.push_back(std::move(listener));
-  }
-  listeners_.clear();
-}
-
-void SentinelPort::Service::follow_settings() {
-  if (std::optional<Settings> newer = inbox_->take_settings()) settings_ = std::move(*newer);
-}
+// ---- new connections
 
 // At the limit, the oldest client that has not logged in or has asked nothing is closed. So clients
 // without the password cannot keep the others out. False: there is no such client.
@@ -197,8 +135,8 @@ bool SentinelPort::Service::make_room() {
 }
 
 // With TLS a refusal can be read only after a handshake. One client too many does not get that.
-void SentinelPort::Service::on_accept(int fd, bool) {
-  follow_settings();  // A client that connects after CONFIG SET needs the new password.
+void SentinelPort::Service::on_accept(int fd, Transport) {
+  read_mail();  // A client that connects after CONFIG SET needs the new password.
   std::shared_ptr<const TlsContext> context;
   if (settings_.has_tls) {
     const TlsContexts contexts = server_.tls.get();
@@ -225,39 +163,41 @@ void SentinelPort::Service::on_accept(int fd, bool) {
 void SentinelPort::Service::on_accept_error(int error) {
   log::warning("sentinel", "cannot accept a connection: %s; trying again in a moment",
                strerror(error));
-  for (const auto& listener : listeners_) listener->pause();
 }
 
 // ---- the loop
 
 void SentinelPort::Service::run() {
-  inbox_->set_loop(&loop_);
-  loop_.wake();  // Mail may have come already.
   loop_.set_timer(kTickMs);
-  for (const auto& listener : listeners_) listener->start(loop_);
+  listeners_.start(loop_);
   loop_.run();
 }
 
-void SentinelPort::Service::on_timer() {
-  if (listeners_.empty()) listen_again();
-  for (const auto& listener : listeners_) listener->resume();
+// on_accept() calls this in the midst of a poll, so no message may close a socket.
+void SentinelPort::Service::read_mail() {
+  while (deliver_all()) continue;
 }
 
 void SentinelPort::Service::after_poll() {
-  retired_.clear();
-  follow_settings();
-  if (settings_.bind != bind_) listen_again();
-  const Inbox::Mail mail = inbox_->take();
-  if (mail.handover) end_handover(*mail.handover);
+  awake();
+  read_mail();
+  listeners_.update();
   follow_view();
+  serve_ready();
+  if (ends_) stop();
+}
+
+void SentinelPort::Service::serve_ready() {
+  runs_requests_ = true;
   for (const uint64_t id : std::exchange(ready_, {})) {
     const auto found = connections_.find(id);
     if (found != connections_.end()) found->second.serve();
   }
-  if (mail.stops) stop();
+  runs_requests_ = false;
 }
 
 void SentinelPort::Service::follow_view() {
+  ASSERT(!runs_requests_);  // A running command holds a reference to the view.
   FailoverGroup::View newest = server_.cluster.group->view();
   if (newest == view_) return;
   view_ = std::move(newest);
@@ -276,8 +216,8 @@ void SentinelPort::Service::follow_view() {
 }
 
 void SentinelPort::Service::stop() {
-  inbox_->set_loop(nullptr);
-  close_listeners();
+  listeners_.leave();
+  listeners_.close();
   for (auto& [id, connection] : connections_) connection.close();
   loop_.stop();
 }
@@ -294,14 +234,14 @@ bool SentinelPort::Service::begin_handover(uint64_t client_id) {
   if (handover_client_) return false;
   handover_client_ = client_id;
   log::info("sentinel", "a client of sentinel-port asks for a failover");
-  server_.cluster.cluster->submit(admin_request::HandOver{},
-                                  [inbox = inbox_](const Cluster::Answer& answer) {
-                                    inbox->post([&](Inbox::Mail& mail) { mail.handover = answer; });
-                                  });
+  server_.cluster.cluster->submit(admin_request::HandOver{}, [this](const Cluster::Answer& answer) {
+    post_call([this, answer] { end_handover(answer); });
+  });
   return true;
 }
 
 void SentinelPort::Service::end_handover(const Cluster::Answer& answer) {
+  ASSERT(handover_client_);  // The bus answers each request once.
   const auto found = connections_.find(handover_client_.value_or(0));
   handover_client_.reset();
   if (found == connections_.end()) return;
@@ -317,11 +257,13 @@ SentinelPort::~SentinelPort() { stop(); }
 Status SentinelPort::open(const Options& options) {
   if (options.sentinel_port == 0) return Ok{};
   if (server_.cluster.group == nullptr) return Error{"sentinel-port needs failover-peers"};
-  inbox_ = std::make_shared<Inbox>();
-  service_ = std::make_unique<Service>(server_, inbox_, Settings::of(options));
-  RETURN_IF_ERROR(service_->listen());
-  server_.cluster.group->watch(
-      [inbox = inbox_](const auto&, const auto&) { inbox->post([](Inbox::Mail&) {}); });
+  service_ = std::make_unique<Service>(server_, Settings::of(options));
+  if (const Status listens = follow_bind(options); !listens.ok())
+    return Error{"sentinel-port: " + listens.error()};
+  if (service_->listeners().empty())
+    return Error{"sentinel-port: bind names no address of this machine"};
+  // An empty message makes the loop take a turn, in which it reads the new view.
+  server_.cluster.group->watch([this](const auto&, const auto&) { service_->post_call([] {}); });
   Result<Thread> started = start_thread("sentinel", [this] { service_->run(); });
   if (!started.ok()) return Error{"sentinel-port: cannot start a thread: " + started.error()};
   thread_ = std::move(*started);
@@ -332,15 +274,17 @@ Status SentinelPort::open(const Options& options) {
 
 void SentinelPort::stop() {
   if (!thread_.joinable()) return;
-  inbox_->post([](Inbox::Mail& mail) { mail.stops = true; });
+  service_->post_stop();
   thread_.join();
-  service_.reset();
+}
+
+Status SentinelPort::follow_bind(const Options& options) {
+  if (service_ == nullptr) return Ok{};
+  return service_->listeners().listen(options.bind, {{options.sentinel_port}}, options.tcp_backlog);
 }
 
 void SentinelPort::follow_options(const Options& options) {
-  if (inbox_ == nullptr) return;
-  Settings settings = Settings::of(options);
-  inbox_->post([&](Inbox::Mail& mail) { mail.settings = std::move(settings); });
+  if (service_ != nullptr) service_->post_settings(Settings::of(options));
 }
 
 }  // namespace cobnut::sentinel

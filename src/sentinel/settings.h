@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "acl/user.h"
 #include "config/options.h"
@@ -16,9 +15,7 @@ struct Settings {
             .user = acl::User::initial(options.sentinel_requirepass),
             .node_timeout_ms = options.cluster_node_timeout,
             .handover_timeout_ms = options.cluster_manual_failover_timeout,
-            .bind = options.bind,
             .port = options.sentinel_port,
-            .backlog = options.tcp_backlog,
             .keepalive_seconds = options.tcp_keepalive,
             .maxclients = options.maxclients,
             .is_protected = options.protected_mode,
@@ -29,8 +26,7 @@ struct Settings {
   acl::User user;  // the port's only user: `default`, with the password sentinel-requirepass
   int64_t node_timeout_ms = 0, handover_timeout_ms = 0;
 
-  std::vector<std::string> bind;
-  int64_t port = 0, backlog = 0, keepalive_seconds = 0, maxclients = 0;
+  int64_t port = 0, keepalive_seconds = 0, maxclients = 0;
   bool is_protected = true;
   bool has_tls = false;
 };

@@ -38,27 +38,23 @@ bool is_known_to_state(const BusLink& link) { return link.is_outgoing() || !link
 // ---- listeners
 
 Status BusSockets::listen(const Options& options) {
-  Listener::Owner& owner = *this;
-  for (const std::string& address : options.bind) {
-    Result<std::optional<int>> fd = listen_tcp(address, bus_port_of(options), options.tcp_backlog);
-    if (!fd.ok()) return Error{"the cluster bus (cluster-port): " + fd.error()};
-    if (*fd) listeners_.push_back(std::make_unique<Listener>(owner, **fd, false));
-  }
+  if (const Status listens = follow_bind(options, bus_port_of(options)); !listens.ok())
+    return Error{"the cluster bus (cluster-port): " + listens.error()};
   if (listeners_.empty()) return Error{"the cluster bus cannot listen: no bind address exists"};
   return Ok{};
 }
 
-void BusSockets::start() {
-  for (const auto& listener : listeners_) listener->start(loop_);
+Status BusSockets::follow_bind(const Options& options, int64_t port) {
+  return listeners_.listen(options.bind, {{port}}, options.tcp_backlog);
 }
 
 void BusSockets::stop() {
   lookups_.clear();
-  for (const auto& listener : listeners_) listener->close();
+  listeners_.close();
   for (const auto& [id, link] : links_) link->close();
 }
 
-void BusSockets::on_accept(int fd, bool) {
+void BusSockets::on_accept(int fd, Transport) {
   const SocketAddresses peer = peer_of(fd, false);
   const std::string ip = ip_of(peer.address);
   const bool fits = fits_descriptor_budget(fd);
@@ -88,8 +84,6 @@ void BusSockets::close_oldest_silent() {
 
 void BusSockets::on_accept_error(int error) {
   if (may_warn()) log::warning("cluster", "the bus cannot accept a link: %s", strerror(error));
-  are_listeners_paused_ = true;
-  for (const auto& listener : listeners_) listener->pause();
 }
 
 // Peers must not be able to fill the log.
@@ -255,8 +249,7 @@ void BusSockets::begin_turn() {
 void BusSockets::tick() {
   stats_changed_ = true;  // the lengths of the queues
   if (rules_.login.is_required) check_logins();
-  if (!std::exchange(are_listeners_paused_, false)) return;
-  for (const auto& listener : listeners_) listener->resume();
+  listeners_.tick();
 }
 
 // ACL DELUSER closes the links of that user, as it closes its clients.
@@ -271,6 +264,7 @@ void BusSockets::check_logins() {
 }
 
 void BusSockets::end_turn() {
+  listeners_.update();
   std::erase_if(lookups_, [](const auto& each) { return each.second.has_ended; });
   if (are_links_paused_ && postponed_.empty() && !channels_.is_full()) {
     are_links_paused_ = false;

@@ -17,11 +17,12 @@
 #include "cluster/runtime/login_guard.h"
 #include "cluster/runtime/shared_state.h"
 #include "io/current_tls.h"
+#include "io/listener_set.h"
 #include "peer/connecting.h"
 
 namespace cobnut::cluster {
 
-class BusSockets final : private BusLink::Home, private Listener::Owner {
+class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
  public:
   // With so many links, two for each of 2,048 nodes, no further one is accepted.
   static constexpr size_t kLinksMax = 4096;
@@ -37,7 +38,9 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
 
   // A cluster's bus has no password, so the bus listens only on the addresses of `bind`.
   Status listen(const Options& options);
-  void start();
+  // Any thread may call it. After an error the bus listens as before.
+  Status follow_bind(const Options& options, int64_t port);
+  void start() { listeners_.start(loop_); }
   void stop();  // the loop has to run once more before this object is destroyed
   void set_rules(LinkRules rules) { rules_ = std::move(rules); }
 
@@ -57,7 +60,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
     bool has_ended = false;
   };
 
-  void on_accept(int fd, bool unix_socket) override;
+  void on_accept(int fd, Transport) override;
   void on_accept_error(int error) override;
 
   size_t message_bytes_max() const override { return rules_.message_bytes_max; }
@@ -86,7 +89,7 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   const CurrentTls& tls_;
   LinkRules rules_;
   LoginGuard guard_;
-  std::vector<std::unique_ptr<Listener>> listeners_;
+  ListenerSet listeners_{*this};
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
   // Incoming links without a message so far, the oldest first. A node speaks at once, so these are
   // handshakes or strangers. They make room for newer links.
@@ -99,7 +102,6 @@ class BusSockets final : private BusLink::Home, private Listener::Owner {
   // Messages that came during a transaction. Their links are paused, so it is one read of each at
   // most.
   std::deque<std::pair<LinkId, std::string>> postponed_;
-  bool are_listeners_paused_ = false;
   bool are_links_paused_ = false;
   bool stats_changed_ = false;
   uint64_t overflows_ = 0;

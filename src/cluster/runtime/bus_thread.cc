@@ -193,10 +193,7 @@ void BusThread::post_job(std::function<void(Effects*)> job) {
   });
 }
 
-void BusThread::follow_options(const Options& before, const Options& after) {
-  if (after.bind != before.bind)
-    log::warning("cluster",
-                 "the cluster bus listens on the old bind addresses until the next restart");
+void BusThread::follow_options(const Options& after) {
   slot_migrator_.follow_options(after);
   state_.set_settings(settings_of(after, bus_port_));
   copy_.follow_options(after);

@@ -50,7 +50,8 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   ~BusThread() override;
 
   // What CONFIG SET has changed takes effect. Any thread.
-  void follow_options(const Options& before, const Options& after);
+  void follow_options(const Options& after);
+  Status follow_bind(const Options& options) { return sockets_.follow_bind(options, bus_port_); }
 
   // -- Cluster
   std::shared_ptr<const ClusterView> view() override { return state_.view(); }

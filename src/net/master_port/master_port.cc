@@ -4,7 +4,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -38,10 +37,6 @@ bool send_at_once(int fd, Bytes bytes) {
 
 bool accept_preface(int fd) { return send_at_once(fd, {&kPrefaceAccepted, 1}); }
 
-void warn_of(const Status& status) {
-  if (!status.ok()) log::warning("net", "master-port: %s", status.error().c_str());
-}
-
 // A client that has timed out may have sent its request again elsewhere, so this copy must not run
 // seconds later. One that closes its sending side at once, as nc does, is served if it did not
 // wait.
@@ -61,8 +56,13 @@ Result<std::unique_ptr<MasterPort>> MasterPort::open(Server& server, Acceptor& a
   if (options.master_port == 0) return std::unique_ptr<MasterPort>();
   if (server.cluster.group == nullptr) return Error{"master-port needs failover-peers"};
   auto port = std::make_unique<MasterPort>(server, acceptor);
-  if (Status applied = port->apply(options); !applied.ok())
-    return Error{"master-port: " + applied.error()};
+  port->settings_ = settings_of(options);
+  port->bind_ = options.bind;
+  port->port_ = options.master_port;
+  port->backlog_ = options.tcp_backlog;
+  port->listeners_.start(port->loop_);
+  if (Status listens = port->listen(options.bind); !listens.ok())
+    return Error{"master-port: " + listens.error()};
   Result<Thread> started = start_thread("master-port", [&self = *port] { self.loop_.run(); });
   RETURN_IF_ERROR(started);
   port->thread_ = std::move(*started);
@@ -87,10 +87,17 @@ MasterPort::~MasterPort() {
   discard_all();
 }
 
-Status MasterPort::follow_options(const Options& options) {
-  Status applied = Ok{};
-  call_and_wait([&] { applied = is_stopping_ ? Ok{} : apply(options); });
-  return applied;
+Status MasterPort::follow_bind(const Options& options) {
+  Status moved = Ok{};
+  call_and_wait([&] {
+    if (!is_withdrawn_) moved = listen(options.bind);
+    if (moved.ok()) bind_ = options.bind;
+  });
+  return moved;
+}
+
+void MasterPort::follow_options(const Options& options) {
+  call_and_wait([&] { settings_ = settings_of(options); });
 }
 
 void MasterPort::expect_stop(bool expects) {
@@ -116,67 +123,30 @@ void MasterPort::call_and_wait(const std::function<void()>& call) {
 
 // ---- listening
 
-Status MasterPort::apply(const Options& options) {
-  port_ = options.master_port;
-  backlog_ = options.tcp_backlog;
-  if (options.bind != bind_ && !is_withdrawn_) {
-    if (Status listening = listen(options.bind); !listening.ok()) {
-      warn_of(listen(bind_));
-      return listening;
-    }
-  }
-  bind_ = options.bind;
-  settings_ = settings_of(options);
-  return Ok{};
-}
-
 void MasterPort::follow_stop() {
   const bool withdraws = expects_stop_ && !view_->is_master();
   if (is_stopping_ || std::exchange(is_withdrawn_, withdraws) == withdraws) return;
-  warn_of(listen(withdraws ? std::vector<std::string>() : bind_));
+  const Status listens = listen(withdraws ? std::vector<std::string>() : bind_);
+  if (!listens.ok()) log::warning("net", "master-port: %s", listens.error().c_str());
 }
 
-// The listeners that go make room first, because "*" and 127.0.0.1 exclude each other.
 Status MasterPort::listen(const std::vector<std::string>& addresses) {
-  for (const Bound& bound : std::exchange(bound_, {})) {
-    if (std::ranges::find(addresses, bound.address) != addresses.end()) {
-      bound_.push_back(bound);
-      continue;
-    }
-    std::vector<int> connected;
-    accept_waiting(bound.listener->fd(), connected);
-    for (const int fd : connected) on_accept(fd, false);
-    close_listener(*bound.listener);
-  }
-  for (const std::string& address : addresses) {
-    if (std::ranges::find(bound_, address, &Bound::address) != bound_.end()) continue;
-    Result<std::optional<int>> fd = listen_tcp(address, port_, backlog_);
-    RETURN_IF_ERROR(fd);
-    if (!*fd) continue;
-    Listener& listener = listeners_.add(static_cast<Listener::Owner&>(*this), **fd, false);
-    listener.start(loop_);
-    bound_.push_back({address, &listener});
-  }
-  return Ok{};
-}
-
-// shutdown() frees the address at once. The descriptor is closed when the listener is destroyed.
-void MasterPort::close_listener(Listener& listener) {
-  listener.close();
-  shutdown(listener.fd(), SHUT_RDWR);
-  listeners_.retire(listener);
+  Status listens = listeners_.listen(addresses, {{port_}}, backlog_);
+  listeners_.update();
+  listeners_tick_ms_ = loop_.now_ms() + kTickMs;
+  return listens;
 }
 
 void MasterPort::on_accept_error(int error) {
   log::warning("net", "master-port cannot accept a connection: %s; trying again in a moment",
                strerror(error));
-  accepts_from_ms_ = loop_.now_ms() + kTickMs;
-  for (const Bound& bound : bound_) bound.listener->pause();
+  listeners_tick_ms_ = loop_.now_ms() + kTickMs;
 }
 
 void MasterPort::stop_now() {
   is_stopping_ = true;
-  for (const Bound& bound : std::exchange(bound_, {})) close_listener(*bound.listener);
+  listeners_.leave();
+  listeners_.close();
   arrivals_.each([](Arrival& arrival) { arrival.close(); });
   retire_route();
   dispatch_waiting();
@@ -185,7 +155,7 @@ void MasterPort::stop_now() {
 // ---- the turn
 
 bool MasterPort::before_poll() {
-  const bool has_work = connections() > 0 || !routes_.empty() || accepts_from_ms_ != 0;
+  const bool has_work = connections() > 0 || !routes_.empty() || listeners_tick_ms_ != 0;
   if (ends_ && connections() == 0) {
     loop_.stop();
     return false;
@@ -202,7 +172,6 @@ void MasterPort::after_poll() {
     if (route.is_retired() && route.connections() == 0) routes_.retire(route);
   });
   dispatch_waiting();
-  listeners_.end_turn();
   arrivals_.end_turn();
   refusals_.end_turn();
   routes_.end_turn();
@@ -210,9 +179,9 @@ void MasterPort::after_poll() {
 
 void MasterPort::on_alarm() {
   const int64_t now_ms = ticked_ms_ = loop_.now_ms();
-  if (accepts_from_ms_ != 0 && now_ms >= accepts_from_ms_) {
-    accepts_from_ms_ = 0;
-    for (const Bound& bound : bound_) bound.listener->resume();
+  if (listeners_tick_ms_ != 0 && now_ms >= listeners_tick_ms_) {
+    listeners_tick_ms_ = 0;
+    listeners_.tick();
   }
   arrivals_.each([&](Arrival& arrival) { arrival.tick(now_ms); });
   refusals_.each([&](Tunnel& refusal) { refusal.tick(now_ms); });
@@ -258,7 +227,7 @@ bool MasterPort::is_serving() const {
 
 // ---- new connections
 
-void MasterPort::on_accept(int fd, bool) {
+void MasterPort::on_accept(int fd, Transport) {
   if (connections() >= settings_.maxclients + kSpareArrivals || !fits_descriptor_budget(fd)) {
     if (!settings_.tls) send_at_once(fd, kTooManyClientsText);
     ::close(fd);

@@ -22,7 +22,7 @@
 
 namespace cobnut::master_port {
 
-class MasterPort final : private Mailbox, private Loop::Hooks, private Listener::Owner {
+class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerSet::Owner {
  public:
   // A client waits so long for a master.
   static constexpr int64_t kWaitMostMs = 10'000;
@@ -36,8 +36,9 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
   // Waits until the forwarded connections have ended, for at most the time limit of a Route.
   ~MasterPort() override;
 
-  // Applies CONFIG SET, on any thread. After an error it listens as before.
-  Status follow_options(const Options& options);
+  // CONFIG SET calls these two, on any thread. After an error the port listens as before.
+  Status follow_bind(const Options& options);
+  void follow_options(const Options& options);
   // While a stop is expected, the port listens only as long as this member is the master. So the
   // clients that it dismisses reconnect to other members, and are not closed a second time.
   void expect_stop(bool expects);
@@ -45,11 +46,6 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
   void begin_stop();
 
  private:
-  // A socket that listens, by the entry of bind that asked for it.
-  struct Bound {
-    std::string address;
-    Listener* listener;
-  };
   // A client that a forwarder has brought to this master.
   struct Forwarded {
     std::string route;
@@ -61,14 +57,12 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
   void after_poll() override;
   void on_timer() override {}
   void on_alarm() override;
-  void on_accept(int fd, bool unix_socket) override;
+  void on_accept(int fd, Transport) override;
   void on_accept_error(int error) override;
 
   void call_and_wait(const std::function<void()>& call);
-  Status apply(const Options& options);
   Status listen(const std::vector<std::string>& addresses);
   void follow_stop();
-  void close_listener(Listener& listener);
   void stop_now();
   void follow_view();
   void retire_route();
@@ -96,10 +90,9 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
                               waiting_.push_front(std::move(client));
                             }};
   FailoverGroup::View view_ = std::make_shared<const GroupView>();
-  std::vector<std::string> bind_;
+  std::vector<std::string> bind_;  // where the port listens while it is not withdrawn
   int64_t port_ = 0, backlog_ = 0;
-  std::vector<Bound> bound_;
-  Owned<Listener> listeners_;
+  ListenerSet listeners_{*this};
   Owned<Arrival> arrivals_;
   Owned<Tunnel> refusals_;
   Owned<Route> routes_;
@@ -107,7 +100,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private Listener:
   std::vector<Forwarded> forwarded_;
   size_t forwarded_pruned_ = 0;  // the size of forwarded_ after the departed were last removed
   int64_t ticked_ms_ = 0;
-  int64_t accepts_from_ms_ = 0;  // not 0: the listeners are paused until then
+  int64_t listeners_tick_ms_ = 0;  // when the listeners need a tick; 0: they need none
   bool expects_stop_ = false;
   bool is_withdrawn_ = false;  // It does not listen, because a stop is expected.
   bool is_stopping_ = false;
