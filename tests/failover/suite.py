@@ -60,5 +60,7 @@ def main() -> int:
     add("--store-rounds", type=positive, default=50, help="of random_faults_with_store")
     add("--seed", type=int, default=random.randrange(1_000_000), help="of the first group")
     add("--timeout", type=positive, default=1000, metavar="MS", help="cluster-node-timeout in network namespaces")
+    runner.add_old_binary("an earlier release with failover groups, for upgrade")
     options = runner.parse()
-    return runner.run([each for case in runner.cases(Group) for each in cases_of(case, options)])
+    cases = runner.cases(functools.partial(Group, old_binary=options.old_binary))
+    return runner.run([each for case in cases for each in cases_of(case, options)])

@@ -174,8 +174,9 @@ class Group(Fixture):
 
     member_type = Member
 
-    def __init__(self, binary: str, folder: str) -> None:
+    def __init__(self, binary: str, folder: str, old_binary: str = "") -> None:
         super().__init__(binary, folder)
+        self.old_binary = old_binary  # an earlier release; empty: there is none
         self.members: list[Member] = []  # those that failover-peers lists
         self.flags: list[object] = ["--threads", 2, "--appendonly", "yes"]
         self.password = ""
