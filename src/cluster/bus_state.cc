@@ -30,11 +30,8 @@ class BusState::Parts {
 
   void step(const Input& input) {
     std::visit([this](const auto& what) { take(what); }, input);
-    if (std::optional<AdminRequest> own = scaling_.take(bus, input))
-      carry_out(bus, election_, manual_, {0, std::move(*own)});
-    if (std::optional<AdminRequest> own =
-            bus.is_failover_group() ? failover_.take(bus, input) : std::nullopt)
-      carry_out(bus, election_, manual_, {0, std::move(*own)});
+    carry_out_own(scaling_.take(bus, input));
+    if (bus.is_failover_group()) carry_out_own(failover_.take(bus, input));
     if (bus.has_changed || std::holds_alternative<input::Tick>(input)) settle();
   }
   void configure(const BusSettings& settings);
@@ -45,6 +42,7 @@ class BusState::Parts {
   // (24 days), its products could overflow.
   static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
+  void configure_member();
   void begin();
   void take(const input::Load& load);
   void take(const input::Start& start);
@@ -70,11 +68,17 @@ class BusState::Parts {
   void take(const input::LookedUp&) {}  // only for scaling_
   void take(const input::Stop&) {}
 
+  // Carries out a request that a rule of this node has made. No client waits for the answer.
+  void carry_out_own(std::optional<AdminRequest> request) {
+    if (request) carry_out(bus, election_, manual_, {0, std::move(*request)});
+  }
   void take_header(Node& sender, const BusMessage& message);
   void take_body(Node& sender, LinkId link, const BusMessage& message);
   void settle();
+  NodeReadiness settle_cluster_node();
+  NodeReadiness settle_member();
   void settle_data();
-  void settle_serving();
+  void settle_serving(action::Serve serve);
 
   Election election_;
   ManualFailover manual_;
@@ -96,12 +100,7 @@ void BusState::Parts::configure(const BusSettings& settings) {
   bus.settings.node_timeout_ms =
       std::clamp<int64_t>(settings.node_timeout_ms, kTimeoutMsMin, kTimeoutMsMax);
   if (!is_host_text(settings.announced_ip)) bus.settings.announced_ip.clear();
-  if (bus.is_failover_group()) {
-    const FailoverSettings& group = settings.failover;
-    bus.settings.backup_count = static_cast<int64_t>(backup_count_for(group, group.peers.size()));
-    bus.settings.replica_no_failover |= group.only_votes;
-    bus.settings.announced_ip.clear();
-  }
+  if (bus.is_failover_group()) configure_member();
   Node& myself = bus.myself();
   if (!bus.settings.announced_ip.empty()) {
     myself.address.ip = settings.announced_ip;
@@ -115,6 +114,15 @@ void BusState::Parts::configure(const BusSettings& settings) {
   myself.set(node_flag::kNoFailover, bus.settings.replica_no_failover);
   myself.backup_count = std::min<int64_t>(bus.settings.backup_count, UINT8_MAX - 1);
   myself.zone = settings.zone;
+}
+
+// No option can turn a node of a cluster into a member of a failover group while it runs.
+void BusState::Parts::configure_member() {
+  bus.rules = kFailoverGroupRules;
+  const FailoverSettings& group = bus.settings.failover;
+  bus.settings.backup_count = static_cast<int64_t>(backup_count_for(group, group.peers.size()));
+  bus.settings.replica_no_failover |= group.only_votes;
+  bus.settings.announced_ip.clear();
 }
 
 void BusState::Parts::take(const BusSettings& settings) {
@@ -304,15 +312,29 @@ void BusState::Parts::take(const input::Saved& saved) {
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
-  const bool is_member = bus.is_failover_group();
-  if (is_member) failover_.advance(bus);
-  bus.is_loading ? backups_.stand_by(bus) : settle_data();
-  if (is_member) failover_.conclude(bus, backups_.waits_for());
-  if (!bus.is_loading) settle_serving();
-  const NodeReadiness readiness = is_member ? failover_.readiness() : scaling_.readiness(bus);
+  const NodeReadiness readiness = bus.is_failover_group() ? settle_member() : settle_cluster_node();
   if (readiness != readiness_) bus.actions->readiness = readiness_ = readiness;
   if (std::exchange(bus.announces, false)) pong_to_all(bus);
   bus.has_changed = false;
+}
+
+NodeReadiness BusState::Parts::settle_cluster_node() {
+  settle_data();
+  settle_serving(serving_.judge_cluster_node(bus));
+  return scaling_.readiness(bus);
+}
+
+// Only a member runs its bus while it loads its data.
+NodeReadiness BusState::Parts::settle_member() {
+  failover_.advance(bus);
+  if (bus.is_loading) {
+    backups_.stand_by(bus);
+  } else {
+    settle_data();
+  }
+  failover_.conclude(bus, backups_.waits_for());
+  if (!bus.is_loading) settle_serving(serving_.judge_member(bus));
+  return failover_.readiness();
 }
 
 void BusState::Parts::settle_data() {
@@ -330,8 +352,7 @@ void BusState::Parts::settle_data() {
   local_actions_.update_slots(bus);
 }
 
-void BusState::Parts::settle_serving() {
-  action::Serve serve = serving_.judge(bus);
+void BusState::Parts::settle_serving(action::Serve serve) {
   ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
   ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                        // rule 5 of backups
   serve.may_be_replaced = manual_.may_be_replaced();

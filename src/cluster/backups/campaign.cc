@@ -15,10 +15,9 @@ constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
 constexpr int64_t kBackOffMax = 8;  // times these pauses
 constexpr int64_t kPauseTurnsMax = 8;
 
-// Returns the pause before the next attempt. In a failover group it doubles, so that one of two
-// candidates gets through even if each step takes seconds.
+// Returns the pause that follows the given number of attempts. `first_ms` follows the first one.
 int64_t grown_pause_ms(const BusContext& bus, int64_t first_ms, int64_t attempts) {
-  if (!bus.is_failover_group()) return attempts * first_ms;
+  if (!bus.rules.backs_off_exponentially) return attempts * first_ms;
   return std::min(first_ms << std::max<int64_t>(attempts - 1, 0),
                   kPauseTurnsMax * turn_ms(bus) + first_ms);
 }
@@ -27,7 +26,7 @@ int64_t grown_pause_ms(const BusContext& bus, int64_t first_ms, int64_t attempts
 // it could get its votes, like after the pre-vote of Raft.
 bool most_miss_master(const BusContext& bus) {
   const Node& myself = bus.myself();
-  if (!bus.is_failover_group() || !bus.settings.keeps(Safeguard::kPreVote)) return true;
+  if (!bus.rules.needs_pre_vote || !bus.settings.keeps(Safeguard::kPreVote)) return true;
   const bool misses = has_missed(bus, *myself.master);
   return misses && is_majority(bus, [&](const Node& member) {
            const BackupMessage* const status = fresh_status(bus, member.id);
@@ -124,7 +123,7 @@ bool Campaign::is_alone_with_nothing(const BusContext& bus) {
     if (!may_be_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
     const BackupMessage* const status = fresh_status(bus, node->id);
     // The report of a member comes with the newest lists that it knows.
-    const bool is_unreported = bus.is_failover_group() && peer_with(bus, node->id) == nullptr;
+    const bool is_unreported = !bus.rules.admits_by_gossip && peer_with(bus, node->id) == nullptr;
     if (status == nullptr || !status->data_version.is_empty() || (node->syncs && minds_syncs) ||
         is_unreported)
       waits_for_.push_back(node->id);
@@ -262,7 +261,7 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMes
 }
 
 void Campaign::back_off(BusContext& bus) {
-  const bool grows = bus.is_failover_group() && began_ms_ != kNever;
+  const bool grows = bus.rules.backs_off_exponentially && began_ms_ != kNever;
   backoff_until_ms_ =
       bus.now_ms + grown_pause_ms(bus, turn_ms(bus), grows ? std::max<int64_t>(attempts_, 1) : 1);
   if (stage_ != Stage::kWaits) retry_ms_ = bus.now_ms;

@@ -86,7 +86,7 @@ void tick_fast(BusContext& bus) {
 
 // One stall of the disk must not delay the next election for long.
 int64_t step_ms(const BusContext& bus) {
-  return bus.is_failover_group() ? std::min(bus.save_ms, bus.timeout_ms() / 4) : 0;
+  return bus.rules.backs_off_exponentially ? std::min(bus.save_ms, bus.timeout_ms() / 4) : 0;
 }
 
 int64_t turn_ms(const BusContext& bus) {
@@ -137,7 +137,7 @@ const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id) {
 // A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER
 // RESET this node knows nobody.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
-  if (bus.is_failover_group()) return {};
+  if (!bus.rules.admits_by_gossip) return {};
   const bool is_alone = bus.members.others().empty();
   if (!is_alone && bus.members.bans().empty()) return {};
   NodeIds gone;
@@ -148,21 +148,6 @@ NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
     }
   }
   return gone;
-}
-
-// After a restart, the roster says what a master is that has not been heard yet.
-NodeIds cobnut_voters(const BusContext& bus) {
-  if (bus.is_failover_group()) return bus.failover.membership.members.lists.back();
-  NodeIds voters;
-  for (const auto& node : bus.members.all()) {
-    if (!node->has_slots() || node->make == Node::Make::kOther) continue;
-    const Roster* const roster = bus.copy.roster.get();
-    if (node->make == Node::Make::kCobnut || node.get() == &bus.myself() ||
-        (roster != nullptr && contains(roster->lists.back().witnesses, node->id)))
-      voters.push_back(node->id);
-  }
-  std::sort(voters.begin(), voters.end());
-  return voters;
 }
 
 bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
@@ -177,8 +162,8 @@ bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
     return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
   };
   // The old list may have elected a successor while this master changed to one without backups.
-  return bus.is_failover_group() ? std::ranges::all_of(copy.roster->lists, has_enough)
-                                 : has_enough(copy.roster->lists.back());
+  if (bus.rules.lease_is_per_term) return std::ranges::all_of(copy.roster->lists, has_enough);
+  return has_enough(copy.roster->lists.back());
 }
 
 void send_backup_message(BusContext& bus, const NodeId& to, const BackupMessage& message) {

@@ -45,8 +45,6 @@ const BackupMessage* fresh_status(const BusContext& bus,
                                   const NodeId& id);  // at most a node timeout old
 // The nodes of the roster that CLUSTER FORGET has named. They will never return.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster);
-// The voters that are Cobnut nodes, in the order of their ids.
-NodeIds cobnut_voters(const BusContext& bus);
 // Whether enough copies have said since then that they still follow this master.
 bool is_vouched_for(const BusContext& bus, int64_t since_ms);
 

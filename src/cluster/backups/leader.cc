@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/backups/group.h"
 #include "cluster/failover/member_changes.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -14,7 +15,7 @@ constexpr size_t kWitnessesMin = 3;
 // Returns the list that this master wants, with no copy but itself.
 CopyList list_without_replicas(const BusContext& bus) {
   CopyList list = {{bus.myself().id}, static_cast<size_t>(bus.settings.backup_count)};
-  if (bus.is_failover_group()) {
+  if (bus.rules.members_vote) {
     list.witnesses = wanted_members(bus);
     list.backup_count = backup_count_for(bus.settings.failover, list.witnesses.size());
   } else if (NodeIds voters = cobnut_voters(bus); voters.size() >= kWitnessesMin) {
@@ -24,7 +25,7 @@ CopyList list_without_replicas(const BusContext& bus) {
 }
 
 // Every member with data is a copy from the beginning, so the first write already has its backups.
-std::vector<CopyList> first_lists_of_group(const BusContext& bus) {
+std::vector<CopyList> first_lists_of_members(const BusContext& bus) {
   std::vector<CopyList> lists;
   for (const NodeIds& members : bus.failover.membership.members.lists) {
     CopyList list = {
@@ -46,7 +47,7 @@ bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
 
 // Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
 // of them have the first one, and its first list says that.
-std::vector<CopyList> first_lists_of_shard(const BusContext& bus) {
+std::vector<CopyList> first_lists_of_replicas(const BusContext& bus) {
   CopyList list = list_without_replicas(bus);
   for (const PeerInfo& peer : bus.replication.copy.peers) {
     if (list.backup_count > 0 && is_own_replica(bus, peer) && peer.late_ms < kDropAfterMs)
@@ -55,6 +56,11 @@ std::vector<CopyList> first_lists_of_shard(const BusContext& bus) {
   std::sort(list.copies.begin(), list.copies.end());
   if (list.copies.size() == 1) return {list};
   return {{list.copies}, list};
+}
+
+std::vector<CopyList> first_lists(const BusContext& bus) {
+  if (bus.rules.roster_follows_members) return first_lists_of_members(bus);
+  return first_lists_of_replicas(bus);
 }
 
 // It could take no part in an election, also if its replication link still works.
@@ -90,10 +96,7 @@ void Leader::begin_term(BusContext& bus, uint64_t epoch) {
 
 void Leader::begin_anew(BusContext& bus) {
   bus.current_epoch = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
-  Roster first = {{bus.current_epoch, 1},
-                  bus.copy.group,
-                  bus.myself().id,
-                  bus.is_failover_group() ? first_lists_of_group(bus) : first_lists_of_shard(bus)};
+  Roster first = {{bus.current_epoch, 1}, bus.copy.group, bus.myself().id, first_lists(bus)};
   write(bus, std::move(first), true);
   bus.actions->roster->gives_up_writes = true;
   bus.copy.has_won_term = false;
@@ -140,8 +143,8 @@ void Leader::advance(BusContext& bus) {
   if (copy.is_ruled && copy.term == 0) return depose(bus, "it has restarted, or is in a new shard");
   if (copy.is_deposed() || !bus.can_save) return;
   if (!copy.is_ruled && bus.settings.backup_count > 0) {
-    if (bus.myself().has_slots() || (!info.peers.empty() && !bus.is_failover_group()))
-      begin_anew(bus);
+    const bool prepares_for_slots = bus.rules.slots_move && !info.peers.empty();
+    if (bus.myself().has_slots() || prepares_for_slots) begin_anew(bus);
     return;
   }
   if (copy.term == 0) return;
@@ -151,7 +154,8 @@ void Leader::advance(BusContext& bus) {
   tell_witnesses(bus);
   if (!copy.is_ruled) return;
   const Bytes reason = reason_to_be_elected(bus);
-  reason.empty() ? change_roster(bus) : depose(bus, reason);
+  if (!reason.empty()) return depose(bus, reason);
+  change_roster(bus);
 }
 
 // All Cobnut masters hear of the roster, so that none votes for a replica that passes it over.
@@ -238,7 +242,8 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
     if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
       add_once(list.copies, peer.id);
   std::erase_if(list.copies, [&](const NodeId& copy) {
-    return asks_to_go(bus, copy) || (bus.is_failover_group() && !contains(list.witnesses, copy));
+    const bool is_outsider = bus.rules.roster_follows_members && !contains(list.witnesses, copy);
+    return is_outsider || asks_to_go(bus, copy);
   });
   std::sort(list.copies.begin(), list.copies.end());
   return list;

@@ -34,7 +34,7 @@ BackupMessage own_status(const BusContext& bus) {
                           .data_version = own_data_version(bus)};
   status.wants_out = wants_out(bus);
   if (const Node* const master = bus.myself().master) {
-    status.is_heard = bus.is_failover_group() && !has_missed(bus, *master);
+    status.is_heard = bus.rules.needs_pre_vote && !has_missed(bus, *master);
     return status;
   }
   status.role = copy.is_deposed() ? BackupMessage::Role::kDeposed

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "cluster/majority.h"
 #include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
@@ -29,7 +30,7 @@ NodeIds of_all_lists(const Roster& roster, NodeIds CopyList::*part) {
 bool CopyList::are_most_witnesses(const NodeIds& some) const {
   const auto count =
       std::ranges::count_if(witnesses, [&](const NodeId& id) { return contains(some, id); });
-  return 2 * static_cast<size_t>(count) > witnesses.size();
+  return static_cast<size_t>(count) >= majority_of(witnesses.size());
 }
 
 bool Roster::has_backups() const {

@@ -6,6 +6,7 @@
 #include "cluster/failover/founder.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/majority.h"
 #include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
@@ -56,7 +57,7 @@ bool master_can_lose_one(const BusContext& bus) {
         ids, [&](const NodeId& id) { return id == bus.myself().id || is_ready_peer(bus, id); }));
   };
   return bus.can_save && std::ranges::all_of(bus.copy.roster->lists, [&](const CopyList& list) {
-           return count_ready(list.witnesses) > list.witnesses.size() / 2 + 1 &&
+           return count_ready(list.witnesses) > majority_of(list.witnesses.size()) &&
                   count_ready(list.copies) > list.copies.size() - list.backups();
          });
 }
@@ -119,6 +120,10 @@ bool is_removed(const BusContext& bus) {
          !bus.failover.membership.members.any_names(myself.id);
 }
 
+bool is_outside_its_group(const BusContext& bus) {
+  return bus.is_failover_group() && (!bus.failover.is_formed() || is_removed(bus));
+}
+
 bool lacks_majority(const BusContext& bus) {
   return bus.since(std::max(confirmed_at_ms(bus), bus.failover.formed_ms)) >= bus.timeout_ms();
 }
@@ -129,7 +134,7 @@ uint64_t promise_as_witness(const BusContext& bus) {
 }
 
 bool do_members_vouch(const BusContext& bus, int64_t since_ms) {
-  return bus.is_failover_group() && is_majority(bus, [&](const Node& member) {
+  return bus.rules.members_vote && is_majority(bus, [&](const Node& member) {
            if (&member == &bus.myself()) return promise_as_witness(bus) <= bus.copy.term;
            const Peer* const peer = peer_with(bus, member.id);
            return peer != nullptr && peer->heard_ms >= since_ms &&
@@ -206,7 +211,7 @@ GroupView group_view_of(const BusContext& bus, const GroupStatus& status, const 
   if (status.state == GroupState::kOk)
     view.master = peer_with(bus, status.master) - state.peers.data();
   view.members = state.is_formed() ? state.membership.members.lists.back().size() : 0;
-  view.majority = (state.is_formed() ? view.members : state.peers.size()) / 2 + 1;
+  view.majority = majority_of(state.is_formed() ? view.members : state.peers.size());
   return view;
 }
 

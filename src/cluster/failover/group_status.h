@@ -11,6 +11,9 @@ namespace cobnut::cluster {
 // Returns true if this node has been a member, and the newest lists do without it.
 bool is_removed(const BusContext& bus);
 
+// Returns true if this server has failover-peers, but has not joined a group yet or was removed.
+bool is_outside_its_group(const BusContext& bus);
+
 // Returns true if no majority of the members has answered this node for a node timeout.
 bool lacks_majority(const BusContext& bus);
 

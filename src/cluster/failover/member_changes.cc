@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/majority.h"
 #include "cluster/state/links.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/voters.h"
@@ -165,8 +166,8 @@ NodeIds wanted_members(const BusContext& bus) {
   add_newcomers(bus, wanted);
   drop_unlisted(bus, wanted);
   const auto answers = [&](const NodeId& id) { return has_answered_lately(bus, id); };
-  const bool keeps_lease =
-      2 * static_cast<size_t>(std::ranges::count_if(wanted, answers)) > wanted.size();
+  const auto answering = static_cast<size_t>(std::ranges::count_if(wanted, answers));
+  const bool keeps_lease = answering >= majority_of(wanted.size());
   if (!keeps_lease || !is_heard_by_most(bus)) wanted = unchanged;
   std::sort(wanted.begin(), wanted.end());
   return wanted;

@@ -69,7 +69,7 @@ void drop_disputed_entries(BusContext& bus) {
 
 // `cobnut --restore` writes such a table. A node that has migrated slots itself has an epoch.
 bool has_restored_table(const BusContext& bus) {
-  return bus.members.others().empty() && bus.current_epoch == 0 && !bus.is_failover_group();
+  return bus.rules.slots_move && bus.members.others().empty() && bus.current_epoch == 0;
 }
 
 // An archive samples the slots of a shard, while the record is exactly as old as the keys. A given

@@ -18,6 +18,7 @@
 #include "cluster/backups/copy_state.h"
 #include "cluster/failover/failover_state.h"
 #include "cluster/ownership/slot_record.h"
+#include "cluster/state/bus_rules.h"
 #include "cluster/state/members.h"
 #include "cluster/state/slot_table.h"
 
@@ -48,6 +49,7 @@ struct LinkEnds {
 
 struct BusContext {
   BusSettings settings;
+  BusRules rules = kClusterRules;
   std::mt19937_64 random;
   Members members;
   SlotTable slots;
@@ -91,6 +93,7 @@ struct BusContext {
   std::vector<uint16_t> lost_slots;  // their keys are dropped
 
   Node& myself() const { return *members.all().front(); }
+  // This says only whether the code in failover/ runs. `rules` has every other difference.
   bool is_failover_group() const { return !settings.failover.peers.empty(); }
   int64_t timeout_ms() const { return settings.node_timeout_ms; }
   int64_t tick_ms() const { return std::min<int64_t>(timeout_ms() / 10, 100); }

@@ -50,10 +50,10 @@ Bytes obstacle_to_running(const BusContext& bus) {
 }
 
 bool reaches_most_masters(const BusContext& bus) {
-  const size_t silent = std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
-    return node->has_slots() && bus.since(node->heard_ms) >= bus.timeout_ms();
-  });
-  return bus.slots.owners() - silent >= bus.slots.quorum();
+  const auto is_silent = [&](const Node& node) {
+    return bus.since(node.heard_ms) >= bus.timeout_ms();
+  };
+  return are_most_masters_left(bus, is_silent);
 }
 
 // How many replicas of the group come before this one.
@@ -153,7 +153,7 @@ void Election::ask(BusContext& bus, bool is_forced) {
   if (attempts_.size() == kAttemptsMax) {
     bus.note("Failover attempt expired: epoch " + std::to_string(attempts_.front().epoch) +
              " brought " + std::to_string(attempts_.front().voters.size()) + " of " +
-             std::to_string(bus.slots.quorum()) + " votes");
+             std::to_string(votes_to_win(bus)) + " votes");
     attempts_.pop_front();
   }
   attempts_.push_back({bus.current_epoch, bus.now_ms, is_forced});

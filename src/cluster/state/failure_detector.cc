@@ -24,7 +24,7 @@ void drop_old_reports(const BusContext& bus, Node& node) {
 }
 
 void count_reports(BusContext& bus, Node& node) {
-  if (!node.has(node_flag::kSuspected) || node.reports.size() + 1 < bus.slots.quorum()) return;
+  if (!node.has(node_flag::kSuspected) || !may_be_majority(bus, node.reports.size() + 1)) return;
   drop_old_reports(bus, node);
   const auto agrees = [&](const Node& voter) {
     return &voter == &bus.myself() || node.reports.contains(&voter);
@@ -33,6 +33,12 @@ void count_reports(BusContext& bus, Node& node) {
   bus.note("Node " + node.label() + " has failed: most " + voters_name(bus) + " cannot reach it");
   mark_failed(bus, node);
   broadcast(bus, own_message(bus, MessageType::kFail, node.id.bytes()));
+}
+
+// A failed master that answers again keeps its flag for a while, if elections rest on that flag.
+bool stays_failed(const BusContext& bus, const Node& node) {
+  return !bus.rules.needs_pre_vote && node.is_failed() && node.has_slots() &&
+         bus.since(node.failed_ms) <= kTimeForFailover * bus.timeout_ms();
 }
 
 void report_answer_of_master(BusContext& bus, const Node& master) {
@@ -89,15 +95,12 @@ void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
 void take_answer(BusContext& bus, Node& node, uint64_t master_epoch) {
   const Node& myself = bus.myself();
   const bool shows_successor =
-      bus.is_failover_group() && myself.is_master() && master_epoch > myself.config_epoch;
+      bus.rules.lease_is_per_term && myself.is_master() && master_epoch > myself.config_epoch;
   if (&node == myself.master && node.ping_ms != kNever) report_answer_of_master(bus, node);
   if (!shows_successor) node.answered_ping_ms = std::max(node.answered_ping_ms, node.ping_ms);
   node.awaited_ms = node.ping_ms = kNever;
   node.pong_ms = bus.now_ms;
-  if (!node.is_failing()) return;
-  if (node.is_failed() && node.has_slots() && !bus.is_failover_group() &&
-      bus.since(node.failed_ms) <= kTimeForFailover * bus.timeout_ms())
-    return;
+  if (!node.is_failing() || stays_failed(bus, node)) return;
   bus.note("Node " + node.label() + " is reachable again");
   bus.members.set_health(node, 0);
   bus.changed_view();

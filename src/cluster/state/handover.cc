@@ -15,7 +15,7 @@ int64_t between_attempts_ms(const BusContext& bus) {
 
 bool can_inherit(const BusContext& bus, const Node& node) {
   const Roster* const roster = bus.copy.roster.get();
-  if (bus.is_failover_group() &&
+  if (bus.rules.roster_follows_members &&
       (roster == nullptr || !contains(roster->lists.back().copies, node.id)))
     return false;
   return node.master == &bus.myself() && node.make == Node::Make::kCobnut && node.is_connected &&

@@ -43,7 +43,7 @@ bool is_time_to_ping(const BusContext& bus, const Node& node) {
   // Gossip does not tell a replica its rank, and does not renew a master's lease.
   const Node& myself = bus.myself();
   const int64_t age_ms = bus.since(node.answered_ping_ms);
-  if (&node.head() == &myself.head() || !node.knows_us || bus.is_failover_group())
+  if (&node.head() == &myself.head() || !node.knows_us || bus.rules.members_vote)
     return age_ms >= half_ms / 2;
   if (!node.has_slots() || !myself.has_slots()) return false;
   return age_ms >= (bus.slots.owners() <= kFewVoters ? half_ms / 2 : half_ms - bus.tick_ms());

@@ -18,7 +18,7 @@ NodeAddress source_of_data(const BusContext& bus) {
 // Redis 7.0 has no ids of groups, so there a successor seems to be of another group. A node that
 // joins a failover group keeps its data until it syncs, because they may allow a partial resync.
 std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
-  if (bus.is_failover_group()) return std::nullopt;
+  if (bus.rules.protects_partial_resync) return std::nullopt;
   const bool tells_group = &master == &bus.myself() || master.make == Node::Make::kCobnut;
   return tells_group ? std::optional(master.group) : std::nullopt;
 }

@@ -56,7 +56,8 @@ Node* identify_callee(BusContext& bus, Node& node, const BusMessage& message) {
   if (node.id.bytes() == message.sender) return &node;
   bus.warn("PONG contains mismatching sender ID: " + text_of(node.address) +
            " no longer belongs to node " + node.label());
-  if (!bus.is_failover_group()) node.address = {};  // Its successor there replaces it as a member.
+  // A member keeps its address, so that the master can tell whom the newcomer there replaces.
+  if (bus.rules.admits_by_gossip) node.address = {};
   node.set(node_flag::kNoAddress, true);
   close_link(bus, node.outbound);
   bus.changed();
@@ -64,7 +65,7 @@ Node* identify_callee(BusContext& bus, Node& node, const BusMessage& message) {
 }
 
 void learn_own_ip(BusContext& bus, const std::string& ip) {
-  if (bus.is_failover_group() || !bus.settings.announced_ip.empty() || ip.empty() ||
+  if (!bus.rules.admits_by_gossip || !bus.settings.announced_ip.empty() || ip.empty() ||
       !is_host_text(ip))
     return;
   bus.has_learned_ip = true;
@@ -85,7 +86,7 @@ Node* identify_caller(BusContext& bus, LinkId link, const BusMessage& message) {
   if (sender != nullptr) {
     if (ends.node == nullptr) adopt_link(bus, link, *sender);
     if (is_heartbeat(message.type)) move_node(bus, *sender, address);
-  } else if (is_meet && !bus.is_failover_group() && is_usable(address) &&
+  } else if (is_meet && bus.rules.admits_by_gossip && is_usable(address) &&
              begin_handshake(bus, address, false)) {
     take_gossip(bus, nullptr, message);
   }
@@ -141,7 +142,7 @@ void take_ban(BusContext& bus, const Node& sender, Bytes data) {
 }  // namespace
 
 void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
-  if (bus.is_failover_group() || address == node.address || !is_usable(address)) return;
+  if (!bus.rules.admits_by_gossip || address == node.address || !is_usable(address)) return;
   bus.note("Node " + node.label() + " has the new address " + text_of(address));
   node.address = address;
   node.set(node_flag::kNoAddress, false);
@@ -202,7 +203,7 @@ void take_gossip(BusContext& bus, const Node* sender, const BusMessage& message)
   for (const Gossip& entry : message.gossip) {
     Node* node = bus.members.find(entry.id);
     if (node == nullptr) {
-      if (!bus.is_failover_group()) add_by_gossip(bus, entry);
+      if (bus.rules.admits_by_gossip) add_by_gossip(bus, entry);
     } else if (sender != nullptr && node != sender && node != &bus.myself()) {
       update_by_gossip(bus, *sender, *node, entry);
     }

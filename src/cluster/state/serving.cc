@@ -23,34 +23,37 @@ bool could_take_over(const BusContext& bus, const Node& node) {
   return node.master == &bus.myself() && !node.is_failing() && !node.has(node_flag::kNoFailover);
 }
 
-constexpr Bytes kAwaitsElection =
-    "This master may lack acknowledged writes, and waits for an election";
-
 bool is_long_deposed(const BusContext& bus) {
   return bus.copy.is_deposed() && bus.since(bus.copy.deposed_ms) >= bus.timeout_ms();
 }
 
-Bytes reason_of_member_to_be_down(const BusContext& bus) {
-  if (!bus.failover.is_formed())
-    return bus.failover.is_plain_replica() ? "" : "This server is in no failover group yet";
-  if (is_removed(bus)) return "This server was removed from its failover group";
-  if (lacks_majority(bus) && bus.settings.keeps(Safeguard::kGroupLease))
-    return "This member reaches no majority of its failover group";
-  return is_long_deposed(bus) ? kAwaitsElection : "";
+bool are_all_slots_covered(const BusContext& bus) {
+  const auto is_failed_owner = [](const Node* node) {
+    return node->has_slots() && node->is_failed();
+  };
+  return bus.slots.assigned() == kSlots &&
+         std::ranges::none_of(bus.members.failing(), is_failed_owner);
+}
+
+bool is_member_down(const BusContext& bus) {
+  if (!bus.failover.is_formed()) return !bus.failover.is_plain_replica();
+  const bool is_in_minority = lacks_majority(bus) && bus.settings.keeps(Safeguard::kGroupLease);
+  return is_removed(bus) || is_in_minority || is_long_deposed(bus);
 }
 
 }  // namespace
 
 // Among one or two masters of a cluster, no replica can win without the vote of its own master.
 bool needs_lease(const BusContext& bus) {
-  const bool is_in_group = bus.is_failover_group() && bus.settings.keeps(Safeguard::kGroupLease);
-  return bus.myself().has_slots() && (is_in_group || bus.slots.owners() > 2);
+  const bool always_needs_one =
+      bus.rules.lease_is_per_term && bus.settings.keeps(Safeguard::kGroupLease);
+  return bus.myself().has_slots() && (always_needs_one || bus.slots.owners() > 2);
 }
 
 // The master of a failover group starts deposed, so it needs none of these precautions.
 void Serving::start(BusContext& bus) {
   Node& myself = bus.myself();
-  if (!myself.has_slots() || bus.members.others().empty() || bus.is_failover_group()) return;
+  if (!myself.has_slots() || bus.members.others().empty() || bus.rules.lease_is_per_term) return;
   down_until_ms_ = bus.now_ms + kStartMs;
   had_lease_ = true;
   lapsed_ms_ = bus.now_ms;
@@ -60,7 +63,7 @@ void Serving::start(BusContext& bus) {
 
 void Serving::tick(BusContext& bus) {
   if (bus.myself().lacks_data) yield_to_replicas(bus);
-  const bool awaits_term = bus.is_failover_group() && bus.copy.is_deposed();
+  const bool awaits_term = bus.rules.lease_is_per_term && bus.copy.is_deposed();
   if (had_lease_ && needs_lease(bus) && !awaits_term) renew_lease(bus);
 }
 
@@ -124,56 +127,66 @@ void Serving::yield_to_replicas(BusContext& bus) {
 
 Bytes Serving::reason_to_be_down(const BusContext& bus) {
   if (!bus.myself().is_master()) down_until_ms_ = kNever;  // it has had the news
-  size_t away = 0;
-  bool is_covered = bus.slots.assigned() == kSlots;
-  for (const Node* node : bus.members.failing()) {
-    if (!node->has_slots()) continue;
-    away++;
-    if (node->is_failed()) is_covered = false;
-  }
   if (bus.slots.owners() == 0) return "No node has a slot";
-  if (bus.slots.owners() - away < bus.slots.quorum()) {
+  if (!are_most_masters_left(bus, &Node::is_failing)) {
     if (bus.myself().is_master())
       down_until_ms_ = bus.now_ms + std::clamp(bus.timeout_ms(), kRejoinMsMin, kRejoinMsMax);
     return "This node is in a minority partition";
   }
-  if (!is_covered && bus.settings.requires_full_coverage)
+  if (!are_all_slots_covered(bus) && bus.settings.requires_full_coverage)
     return "At least one hash slot is not served by any available node";
   if (bus.myself().lacks_data) return "This master has no keys, and waits for its replicas";
-  if (is_long_deposed(bus)) return kAwaitsElection;
+  if (is_long_deposed(bus))
+    return "This master may lack acknowledged writes, and waits for an election";
   if (bus.now_ms < down_until_ms_)
     return "This master is waiting to learn whether it still owns its slots";
   return {};
 }
 
-action::Serve Serving::judge(BusContext& bus) {
-  const bool is_member = bus.is_failover_group();  // Its rules log what the group waits for.
-  const Bytes reason = is_member ? reason_of_member_to_be_down(bus) : reason_to_be_down(bus);
-  if (std::exchange(reason_, reason) != reason && !is_member) {
+action::Serve Serving::judge_cluster_node(BusContext& bus) {
+  const Bytes reason = reason_to_be_down(bus);
+  if (std::exchange(reason_, reason) != reason) {
     if (reason.empty())
       bus.note("Cluster state changed: ok");
     else
       bus.note("Cluster state changed: fail. " + std::string(reason),
                bus.is_down ? log::Level::kNotice : log::Level::kWarning);
   }
-  if (std::exchange(bus.is_down, !reason.empty()) == reason.empty()) bus.changed_view();
+  return judge(bus, !reason.empty());
+}
 
-  // A node that has just got its slots cannot have been replaced yet.
+// A member logs nothing here, because failover/ logs what its group waits for.
+action::Serve Serving::judge_member(BusContext& bus) { return judge(bus, is_member_down(bus)); }
+
+action::Serve Serving::judge(BusContext& bus, bool is_down) {
+  if (std::exchange(bus.is_down, is_down) != is_down) bus.changed_view();
+  bound_lease(bus);
+  if (bus.copy.is_deposed()) return {.is_down = is_down, .until_ms = 0, .refuses_replicas = true};
+  if (bus.failover.is_untried()) return {.is_down = is_down, .until_ms = 0};
+  return {.is_down = is_down,
+          .until_ms = had_lease_ ? lease_ms_ : kForever,
+          .refuses_replicas = bus.myself().lacks_data};
+}
+
+// Begins the first lease of a new master, and shortens a lease that its grounds no longer support.
+void Serving::bound_lease(const BusContext& bus) {
   const int64_t longest_ms = bus.now_ms + lease_length_ms(bus);
-  const bool begins_term = is_member && std::exchange(term_, bus.copy.term) != bus.copy.term;
-  if (!std::exchange(had_lease_, needs_lease(bus)) || begins_term) {
+  const bool had_lease = std::exchange(had_lease_, needs_lease(bus));
+  const bool has_new_term = std::exchange(term_, bus.copy.term) != bus.copy.term;
+  const bool is_per_term = bus.rules.lease_is_per_term;
+
+  // A node that has just got its slots, or has just begun its term, cannot have been replaced yet.
+  if (!had_lease || (is_per_term && has_new_term)) {
     lease_ms_ = first_lease_ms_ = longest_ms;
     lapsed_ms_ = kNever;
     resumes_ms_ = kForever;
   }
-  lease_ms_ = std::min(lease_ms_, longest_ms);  // the node timeout may have been lowered
-  if (is_member && had_lease_) {  // The members may have changed, and only the present ones count.
+  lease_ms_ = std::min(lease_ms_, longest_ms);  // The node timeout may have been lowered.
+  if (is_per_term && had_lease_) {
+    // The members may have changed, and only the answers of the present ones count.
     const int64_t confirmed_until_ms = confirmed_at_ms(bus) + lease_length_ms(bus);
     lease_ms_ = std::min(lease_ms_, std::max(first_lease_ms_, confirmed_until_ms));
   }
-  if (bus.copy.is_deposed()) return {bus.is_down, 0, true};
-  if (bus.failover.is_untried()) return {bus.is_down, 0};
-  return {bus.is_down, had_lease_ ? lease_ms_ : kForever, bus.myself().lacks_data};
 }
 
 }  // namespace cobnut::cluster

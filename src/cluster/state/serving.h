@@ -16,10 +16,14 @@ class Serving {
  public:
   void start(BusContext& bus);
   void tick(BusContext& bus);
-  // After each tick and each change. Sets `bus.is_down`.
-  action::Serve judge(BusContext& bus);
+  // BusState calls one of these two after each tick and each change. They set `bus.is_down`, and
+  // return until when this node may serve commands.
+  action::Serve judge_cluster_node(BusContext& bus);
+  action::Serve judge_member(BusContext& bus);
 
  private:
+  action::Serve judge(BusContext& bus, bool is_down);
+  void bound_lease(const BusContext& bus);
   void renew_lease(BusContext& bus);
   void recover_lease(BusContext& bus, int64_t confirmed_ms);
   void yield_to_replicas(BusContext& bus);

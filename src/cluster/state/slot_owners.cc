@@ -207,7 +207,7 @@ void take_slots(BusContext& bus, Node& sender, LinkId link, const BusMessage& me
     take_claim(bus, sender, message.config_epoch, message.slots);
     resolve_collision(bus, sender);
   }
-  if (bus.is_failover_group()) return name_latest_master(bus, sender, link, message.config_epoch);
+  if (!bus.rules.slots_move) return name_latest_master(bus, sender, link, message.config_epoch);
   if (!bus.slots.agrees(sender.head(), message.slots)) correct_claim(bus, sender, link, message);
 }
 

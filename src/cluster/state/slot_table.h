@@ -47,8 +47,7 @@ class SlotTable {
 
   size_t assigned() const { return assigned_; }
   size_t owners() const { return owning_nodes_; }  // the number of nodes that have slots
-  size_t quorum() const { return owning_nodes_ / 2 + 1; }
-  uint64_t version() const { return version_; }  // rises with each change
+  uint64_t version() const { return version_; }    // rises with each change
 
  private:
   std::vector<Node*> owners_ = std::vector<Node*>(kSlots);

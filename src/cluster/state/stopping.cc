@@ -61,10 +61,9 @@ bool holds_up_replies(const BusContext& bus) {
 
 void Stopping::begin(BusContext& bus, Handover& handover, const input::Stop& stop) {
   *this = {};
-  const bool is_outside_group =
-      bus.is_failover_group() && (!bus.failover.is_formed() || is_removed(bus));
-  if (is_outside_group ||
-      (!stop.fails_over && bus.settings.seeds.empty() && bus.settings.backup_count == 0)) {
+  const bool stops_gracefully =
+      stop.fails_over || !bus.settings.seeds.empty() || bus.settings.backup_count != 0;
+  if (!stops_gracefully || is_outside_its_group(bus)) {
     bus.actions->may_stop = true;
     return;
   }
@@ -114,7 +113,7 @@ bool Stopping::awaits_release(BusContext& bus) const {
 // A master that has handed over learns its successor's replication id from the first link. Without
 // that, its next start would need a full sync.
 bool Stopping::awaits_link(const BusContext& bus) const {
-  return bus.is_failover_group() && was_master_ && !bus.myself().is_master() &&
+  return bus.rules.protects_partial_resync && was_master_ && !bus.myself().is_master() &&
          bus.replication.link_down_ms != 0 && bus.since(handed_ms_) < kReconnectMs;
 }
 

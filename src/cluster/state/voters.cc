@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "cluster/majority.h"
+
 namespace cobnut::cluster {
 namespace {
 
@@ -34,14 +36,44 @@ std::vector<VoterList> voter_lists(const BusContext& bus) {
 }  // namespace
 
 bool is_voter(const BusContext& bus, const Node& node) {
-  return bus.is_failover_group() ? bus.failover.is_formed() : node.has_slots();
+  return bus.rules.members_vote ? bus.failover.is_formed() : node.has_slots();
 }
 
 bool is_majority(const BusContext& bus, const std::function<bool(const Node&)>& counts) {
   return std::ranges::all_of(voter_lists(bus), [&](const VoterList& voters) {
     const auto is_counted = [&](const Node* node) { return node != nullptr && counts(*node); };
-    return 2 * static_cast<size_t>(std::ranges::count_if(voters, is_counted)) > voters.size();
+    const auto counted = static_cast<size_t>(std::ranges::count_if(voters, is_counted));
+    return counted >= majority_of(voters.size());
   });
+}
+
+// In a failover group only one node has slots, so this rules nothing out there.
+bool may_be_majority(const BusContext& bus, size_t count) {
+  return count >= majority_of(bus.slots.owners());
+}
+
+size_t votes_to_win(const BusContext& bus) { return majority_of(voter_lists(bus).back().size()); }
+
+bool are_most_masters_left(const BusContext& bus, const std::function<bool(const Node&)>& is_lost) {
+  size_t left = bus.slots.owners();
+  for (const Node* node : bus.members.failing())
+    if (node->has_slots() && is_lost(*node)) left--;
+  return left >= majority_of(bus.slots.owners());
+}
+
+// After a restart, only the roster tells whether a master that has not been heard yet runs Cobnut.
+NodeIds cobnut_voters(const BusContext& bus) {
+  if (bus.rules.members_vote) return bus.failover.membership.members.lists.back();
+  NodeIds voters;
+  for (const auto& node : bus.members.all()) {
+    if (!node->has_slots() || node->make == Node::Make::kOther) continue;
+    const Roster* const roster = bus.copy.roster.get();
+    if (node->make == Node::Make::kCobnut || node.get() == &bus.myself() ||
+        (roster != nullptr && contains(roster->lists.back().witnesses, node->id)))
+      voters.push_back(node->id);
+  }
+  std::sort(voters.begin(), voters.end());
+  return voters;
 }
 
 int64_t confirmed_at_ms(const BusContext& bus) {
@@ -55,7 +87,7 @@ int64_t confirmed_at_ms(const BusContext& bus) {
                       : node != nullptr     ? node->answered_ping_ms
                                             : kNever);
     }
-    const auto last_needed = times.begin() + static_cast<ptrdiff_t>(times.size() / 2);
+    const auto last_needed = times.begin() + static_cast<ptrdiff_t>(majority_of(times.size()) - 1);
     std::nth_element(times.begin(), last_needed, times.end(), std::greater<>());
     confirmed_ms = std::min(confirmed_ms, *last_needed);
   }

@@ -15,11 +15,25 @@ bool is_voter(const BusContext& bus, const Node& node);
 
 // Returns what the server log calls the voters.
 inline const char* voters_name(const BusContext& bus) {
-  return bus.is_failover_group() ? "members" : "masters";
+  return bus.rules.members_vote ? "members" : "masters";
 }
 
 // Returns true if the voters for which `counts` is true are a majority. This node may be one.
 bool is_majority(const BusContext& bus, const std::function<bool(const Node&)>& counts);
+
+// Returns false if `count` voters are certainly too few for a majority. It takes constant time, so
+// a caller can spare is_majority() its walk over a large cluster.
+bool may_be_majority(const BusContext& bus, size_t count);
+
+// Returns how many votes are a majority of the newest list of voters. It is meant for the log.
+size_t votes_to_win(const BusContext& bus);
+
+// Returns true if a majority of the masters with slots remain without the failing ones for which
+// `is_lost` is true. It looks only at the failing nodes.
+bool are_most_masters_left(const BusContext& bus, const std::function<bool(const Node&)>& is_lost);
+
+// Returns the voters that are Cobnut nodes, in the order of their ids. Only they can be witnesses.
+NodeIds cobnut_voters(const BusContext& bus);
 
 // Returns the newest time such that a majority have answered a ping that left then or later. This
 // node counts as having answered now.
