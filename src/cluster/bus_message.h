@@ -72,10 +72,10 @@ constexpr uint8_t kAll = kBalances | kBacked | kMigrates | kLeaves | kHasLeft;
 
 // Type 4 is never sent or read: it is a secret to Redis 8, and an address to Valkey.
 enum class ExtensionType : uint16_t {
-  kHostname = 0,   // text, ended by a zero
-  kNodeName = 1,   // the same
-  kForgotten = 2,  // see Forgotten
-  kGroupId = 3,    // 40 hex digits
+  kHostname = 0,      // text, ended by a zero
+  kNodeName = 1,      // the same
+  kForgotten = 2,     // see Forgotten
+  kReplicaSetId = 3,  // 40 hex digits
 };
 
 struct Extension {

@@ -27,7 +27,7 @@ std::string make_message(FuzzChoices& choices, Bytes sender) {
     data = write_forgotten({third, uint64_t{choices.below(3)} - 1});
     message.gossip = {{.id = third, .ip = "::2", .bus_port = 1, .flags = choices.below(256)}};
     message.extensions = {{static_cast<ExtensionType>(choices.below(5)), data},
-                          {ExtensionType::kGroupId, master}};
+                          {ExtensionType::kReplicaSetId, master}};
     return write_message(message);
   }
   if (message.type == MessageType::kFail) data = third;

@@ -367,7 +367,7 @@ BusState::BusState(const BusSettings& settings, uint64_t seed, const ClusterView
     restore(bus, *saved);
   } else {
     bus.members.add(bus.random_id(), node_flag::kMyself | node_flag::kMaster, kNever);
-    bus.myself().group = NodeId(bus.random_id());
+    bus.myself().replica_set = NodeId(bus.random_id());
   }
   parts_->configure(settings);
 }

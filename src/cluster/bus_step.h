@@ -178,10 +178,10 @@ struct SetRole {
   bool is_master;
   std::string master_ip;  // empty: the master's address is not known yet
   uint16_t master_port = 0;
-  bool drops_keys = false;     // all of them, with the side data of the group: the node was reset
-  uint64_t first_gate = 0;     // earlier gates were meant for the role before; 0: there were none
-  std::string master_id;       // Only this node may send data. A plain replica has none.
-  bool changes_group = false;  // the data are those of another group than the new master's
+  bool drops_keys = false;  // all of them, with the side data of the group: the node was reset
+  uint64_t first_gate = 0;  // earlier gates were meant for the role before; 0: there were none
+  std::string master_id;    // Only this node may send data. A plain replica has none.
+  bool changes_replica_set = false;  // the data are those of another group than the new master's
   // A new master may have won by the rule of backups, or have caught up with a paused master.
   bool has_backups = false, was_handed_over = false;
 };

@@ -122,14 +122,14 @@ bool read_flags(Bytes text, NodeView* node) {
   return !node->has(node_flag::kMaster) || !node->has(node_flag::kReplica);
 }
 
-// group,promise,trust
+// replica-set,promise,trust
 bool read_copy(Bytes text, SavedCopy* copy) {
   copy->group_id = cut(text, ",");
   return is_node_id(copy->group_id) && read_number(cut(text, ","), UINT64_MAX, &copy->promise) &&
          read_number(text, static_cast<uint64_t>(Trust::kAll), &copy->trust);
 }
 
-// group,promise,epoch of the roster,its serial,whether it has backups
+// replica-set,promise,epoch of the roster,its serial,whether it has backups
 bool read_witness(Bytes text, SavedWitness* witness) {
   witness->group_id = cut(text, ",");
   return is_node_id(witness->group_id) &&

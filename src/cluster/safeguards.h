@@ -15,7 +15,7 @@ enum class Safeguard : uint8_t {
   kLastCopy,              // a stop waits for a second copy, and an empty master for one that loads
   kReleaseBeforeLeave,    // a copy leaves its cluster only when it is off the roster
   kBackedTakers,          // only a group with its backups gets slots
-  kReleaseBeforeRegroup,  // a copy joins another group only when it is off the roster
+  kReleaseBeforeJoining,  // a copy joins another group only when it is off the roster
   // -- in clusters with a store
   kOutboxEnds,       // a node that leaves its group drops its outbox
   kOwnRecords,       // the record of a migration counts only in the group that has stored it

@@ -30,11 +30,11 @@ class BackedCluster : public SimulatedCluster {
   bool becomes_safe() {
     return run_until([this] { return is_safe(); }, 30 * kSecondMs, 50);
   }
-  const Ledger& ledger(size_t group = 0) { return ledgers[first_slot(group)]; }
-  bool answers_within(int64_t ms, size_t group = 0) {
+  const Ledger& ledger(size_t set = 0) { return ledgers[first_slot(set)]; }
+  bool answers_within(int64_t ms, size_t set = 0) {
     run_for(50);  // replies that were about to leave
-    const uint64_t before = ledger(group).answers();
-    return run_until([&] { return ledger(group).answers() > before; }, ms - 50);
+    const uint64_t before = ledger(set).answers();
+    return run_until([&] { return ledger(set).answers() > before; }, ms - 50);
   }
   // This machine answers writes, and has all that were ever answered.
   bool leads_without_loss(size_t machine, int64_t within_ms = 10 * kSecondMs) {
@@ -138,7 +138,7 @@ void run_backed(uint64_t seed, int64_t backup_count, int faults, BackupTotals& t
                         {.backup_count = backup_count, .allows_replica_migration = spreads},
                         mixes[seed % 4], seed, spreads);
   for (int fault = 1; fault <= faults; fault++) {
-    // Most faults hit copies of group 0, and many come before it has got over the last one.
+    // Most faults hit copies of replica set 0, and many come before it has got over the last one.
     size_t victim = cluster.random_below(cluster.size());
     if (victim < masters && cluster.random_below(3) != 0) victim = 0;
     if (backup_count > 0 && cluster.random_below(10) == 0)
@@ -153,7 +153,7 @@ void run_backed(uint64_t seed, int64_t backup_count, int faults, BackupTotals& t
       if (!cluster[i].is_alive() && (fault == faults || cluster.random_below(3) == 0))
         cluster.start(i);
   }
-  // With witnesses the group also goes on if a copy never returns.
+  // With witnesses the replica set also goes on if a copy never returns.
   cluster.run_for(cluster.random_below(kSecondMs));
   const size_t victim = cluster.random_below(cluster.size());
   if (backup_count > 0 && masters > 2 && cluster.bears_loss_of(victim)) {
@@ -162,9 +162,9 @@ void run_backed(uint64_t seed, int64_t backup_count, int faults, BackupTotals& t
   }
   cluster.run_for(4 * kSecondMs);  // all pauses and cuts end
   CHECK(cluster.becomes_safe());
-  for (size_t group = 0; group < masters; group++) {
-    CHECK(cluster.answers_within(10 * kSecondMs, group));
-    totals.answers += cluster.ledger(group).answers();
+  for (size_t set = 0; set < masters; set++) {
+    CHECK(cluster.answers_within(10 * kSecondMs, set));
+    totals.answers += cluster.ledger(set).answers();
   }
   if (backup_count > 0) CHECK(cluster.losses() == 0);
   totals.losses += cluster.losses();
@@ -323,7 +323,7 @@ TEST_CASE("backups: all nodes restart") {
     cluster.run_for(kSecondMs);
     for (size_t i = 0; i < cluster.size(); i++) cluster.kill(i, death);
     for (size_t i = 0; i < cluster.size(); i++) cluster.start(i);
-    for (size_t group = 0; group < 3; group++) CHECK(cluster.answers_within(10 * kSecondMs, group));
+    for (size_t set = 0; set < 3; set++) CHECK(cluster.answers_within(10 * kSecondMs, set));
     CHECK(cluster.becomes_safe());
     if (durability == Durability::kAlways || death == Death::kShutdown)
       CHECK(cluster.losses() == 0);

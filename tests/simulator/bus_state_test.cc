@@ -244,7 +244,7 @@ TEST_CASE("bus: a master that restarts with the nodes.conf of its time as a repl
   CHECK(follows(cluster, 3, 0));
 }
 
-TEST_CASE("bus: a master without a replica gets one of a larger group") {
+TEST_CASE("bus: a master without a replica gets one of a larger replica set") {
   SimulatedCluster cluster(7, 3);
   cluster.kill(4);
   cluster.run_for(15 * kT);
@@ -283,7 +283,7 @@ TEST_CASE("bus: a master follows its last slot once its keys are gone") {
   CHECK(follows(cluster, 0, 1));
 }
 
-TEST_CASE("bus: PUBLISH reaches all nodes, and SPUBLISH the group") {
+TEST_CASE("bus: PUBLISH reaches all nodes, and SPUBLISH the replica set") {
   SimulatedCluster cluster(3, 2);
   for (const bool is_sharded : {false, true})
     cluster.step(0, input::Publish{is_sharded, {"news", "hello"}});

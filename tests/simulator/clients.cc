@@ -92,24 +92,25 @@ void Clients::take_reply(size_t machine, const Request& request, Value shown) {
 
 // ---- the operator
 
-std::string group_of(Network& network, size_t machine) {
+std::string replica_set_of(Network& network, size_t machine) {
   return network.cached_view(machine)->myself().group_id;
 }
 
-std::optional<size_t> master_of(Network& network, const std::string& group) {
+std::optional<size_t> master_of(Network& network, const std::string& replica_set) {
   std::optional<size_t> best;
   const auto epoch_of = [&](size_t i) { return network.cached_view(i)->myself().config_epoch; };
   for (size_t i = 0; i < network.size(); i++) {
     if (!network[i].is_alive() || !network[i].process.role.is_master) continue;
-    if (group_of(network, i) == group && (!best || epoch_of(i) > epoch_of(*best))) best = i;
+    if (replica_set_of(network, i) == replica_set && (!best || epoch_of(i) > epoch_of(*best)))
+      best = i;
   }
   return best;
 }
 
 void Reshard::begin(size_t key, size_t source, size_t target) {
   first_key_ = key / 2 * 2;
-  source_group_ = group_of(network_, source);
-  target_group_ = group_of(network_, target);
+  source_replica_set_ = replica_set_of(network_, source);
+  target_replica_set_ = replica_set_of(network_, target);
   is_open_ = has_sent_key_ = false;
   step_ = Step::kImporting;
   waits_until_ms_ = 0;
@@ -123,16 +124,16 @@ void Reshard::advance() {
   waits_until_ms_ = network_.now_ms() + kTimeoutMs;
   request_++;
   clients_.migrating.reset();
-  const std::optional<size_t> source = master_of(network_, source_group_);
-  const std::optional<size_t> target = master_of(network_, target_group_);
-  const auto exists = [this](const std::string& group) {
+  const std::optional<size_t> source = master_of(network_, source_replica_set_);
+  const std::optional<size_t> target = master_of(network_, target_replica_set_);
+  const auto exists = [this](const std::string& replica_set) {
     for (size_t i = 0; i < network_.size(); i++)
-      if (!network_[i].is_alive() || group_of(network_, i) == group) return true;
+      if (!network_[i].is_alive() || replica_set_of(network_, i) == replica_set) return true;
     return false;
   };
-  if (!is_open_ && !exists(source_group_)) step_ = Step::kStable;
-  if ((!is_open_ && !exists(target_group_)) ||
-      (step_ == Step::kNodeAtSource && !exists(source_group_)))
+  if (!is_open_ && !exists(source_replica_set_)) step_ = Step::kStable;
+  if ((!is_open_ && !exists(target_replica_set_)) ||
+      (step_ == Step::kNodeAtSource && !exists(source_replica_set_)))
     step_ = Step::kIdle;
   if (step_ == Step::kStable && target)
     return set_slot(*target, How::kStable, *target, Step::kIdle);

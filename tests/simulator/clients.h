@@ -42,9 +42,10 @@ class Clients {
   uint64_t round_ = 0;
 };
 
-// The group of a machine, and the master of a group with the highest epoch. Nothing: none lives.
-std::string group_of(Network& network, size_t machine);
-std::optional<size_t> master_of(Network& network, const std::string& group);
+// The replica set of a machine, and the master of a replica set with the highest epoch. Nothing:
+// none lives.
+std::string replica_set_of(Network& network, size_t machine);
+std::optional<size_t> master_of(Network& network, const std::string& replica_set);
 
 // The steps of `redis-cli --cluster reshard` for one slot. After an error or a timeout it begins
 // again with the masters of that time, as `--cluster fix` does.
@@ -76,7 +77,7 @@ class Reshard {
   Clients& clients_;
   Step step_ = Step::kIdle;
   size_t first_key_ = 0;
-  std::string source_group_, target_group_;
+  std::string source_replica_set_, target_replica_set_;
   bool is_open_ = false;  // the source may have the slot open
   bool has_sent_key_ = false;
   // MIGRATE waits until the backups of the source have this change, and its place.

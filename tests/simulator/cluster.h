@@ -28,18 +28,18 @@ class SimulatedCluster : public Network {
     REQUIRE(run_until([&] { return serves_all(); }, 5 * settings.node_timeout_ms, 100));
   }
 
-  uint16_t first_slot(size_t group) const { return group * kSlots / masters_; }
+  uint16_t first_slot(size_t set) const { return set * kSlots / masters_; }
 
-  // How many machines would take a write to the first slot of a group.
-  size_t servers_of(size_t group) const {
+  // How many machines would take a write to the first slot of a replica set.
+  size_t servers_of(size_t set) const {
     size_t count = 0;
-    for (size_t i = 0; i < size(); i++) count += serves(i, first_slot(group)) ? 1 : 0;
+    for (size_t i = 0; i < size(); i++) count += serves(i, first_slot(set)) ? 1 : 0;
     return count;
   }
 
   bool serves_all() const {
-    for (size_t group = 0; group < masters_; group++)
-      if (servers_of(group) != 1) return false;
+    for (size_t set = 0; set < masters_; set++)
+      if (servers_of(set) != 1) return false;
     return true;
   }
 

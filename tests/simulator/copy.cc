@@ -106,10 +106,10 @@ Trust SimulatedCopy::trust_to_keep() const {
   return std::max(run_.gate.saved, run_.gate.wanted);
 }
 
-void SimulatedCopy::take_snapshot(const std::string& group) {
+void SimulatedCopy::take_snapshot(const std::string& replica_set) {
   if (!log_counts_) return;
   snapshot_ = log_;
-  snapshot_group_ = group;
+  snapshot_replica_set_ = replica_set;
 }
 
 void SimulatedCopy::unmark_snapshot() {
@@ -119,9 +119,9 @@ void SimulatedCopy::unmark_snapshot() {
 
 // ---- the bus
 
-// The disk has this before nodes.conf names the new group. Half of the nodes keep their group
+// The disk has this before nodes.conf names the new replica set. Half of the nodes keep their group
 // records, as the data of a node that has lost its nodes.conf do.
-void SimulatedCopy::drop_group_data() {
+void SimulatedCopy::drop_replica_set_data() {
   run_.unapplied.clear();  // a server ends its load first
   drop_keys(~SlotSet());
   const Change nothing = {.records = std::make_shared<const SimulatedRecords>(),
@@ -149,8 +149,8 @@ void SimulatedCopy::change_role(const action::SetRole& role) {
   run_.retry_ms = 0;
   role_epoch_++;
   if (role.drops_keys) drop_keys(~SlotSet());
-  if ((role.drops_keys || role.changes_group) && network_.database != nullptr) {
-    drop_group_data();
+  if ((role.drops_keys || role.changes_replica_set) && network_.database != nullptr) {
+    drop_replica_set_data();
     has_history_ = role.is_master;
   }
   if (role.is_master) return;

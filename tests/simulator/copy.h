@@ -37,8 +37,10 @@ class SimulatedCopy {
   bool is_outdated(const SimulatedEntry& entry) const { return entry.number <= outdated_until_; }
 
   // -- log snapshots
-  void take_snapshot(const std::string& group);
-  bool has_snapshot(const std::string& group) const { return group == snapshot_group_; }
+  void take_snapshot(const std::string& replica_set);
+  bool has_snapshot(const std::string& replica_set) const {
+    return replica_set == snapshot_replica_set_;
+  }
   bool is_snapshot() const { return is_snapshot_; }
   void unmark_snapshot();
 
@@ -135,7 +137,7 @@ class SimulatedCopy {
   void sync_soon();
   StreamPosition on_disk() const { return log_counts_ ? on_disk_ : 0; }
   Trust trust_to_keep() const;
-  void drop_group_data();
+  void drop_replica_set_data();
   bool is_at_end_of(const StreamPtr& stream) const;
   void carry(const StreamPtr& stream, std::function<void(SimulatedCopy&)> arrive);
   void close(StreamPtr stream);
@@ -172,7 +174,7 @@ class SimulatedCopy {
   StreamPosition on_disk_ = 0;
   Changes stored_;  // what the disk has while the log does not count
   Changes snapshot_;
-  std::string snapshot_group_;  // empty: there is no snapshot
+  std::string snapshot_replica_set_;  // empty: there is no snapshot
   bool is_snapshot_ = false;
   uint64_t full_syncs_ = 0, role_epoch_ = 0, outdated_until_ = 0;
   Run run_;

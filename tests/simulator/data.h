@@ -66,7 +66,7 @@ enum class Death : uint8_t {
   kOldLog,     // the operator restores a log snapshot, beside the present nodes.conf
 };
 
-// The answered writes of one group. They must all be in one line of changes.
+// The answered writes of one replica set. They must all be in one line of changes.
 class Ledger {
  public:
   uint64_t answers() const { return answers_; }

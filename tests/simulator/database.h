@@ -19,7 +19,7 @@ class SimulatedDatabase {
  public:
   struct Session {
     size_t machine;
-    std::string name;  // the group's name
+    std::string name;  // the replica set's name
     uint64_t number;
     int64_t last_arrival_ms = 0;
     std::optional<bool> answer;  // whether its last request has succeeded

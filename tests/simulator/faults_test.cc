@@ -32,8 +32,8 @@ void run_with_faults(uint64_t seed, int faults, Totals& totals) {
     for (int64_t left_ms = cluster.random_below(2 * kTimeout); left_ms > 0; left_ms -= kLookMs) {
       cluster.run_for(kLookMs);
       totals.ms += kLookMs;
-      for (size_t group = 0; group < masters; group++)
-        if (cluster.servers_of(group) > 1) totals.overlap_ms += kLookMs;
+      for (size_t set = 0; set < masters; set++)
+        if (cluster.servers_of(set) > 1) totals.overlap_ms += kLookMs;
     }
     for (size_t i = 0; i < cluster.size(); i++)
       if (!cluster[i].is_alive() && (fault == faults || cluster.random_below(4) == 0))

@@ -112,13 +112,13 @@ void Network::start_cluster(size_t machines, size_t masters, bool spreads_replic
         .ip = machine.ip, .port = machine.settings.port, .bus_port = machine.settings.bus_port};
     while (node.id.size() < kNodeIdBytes) node.id += static_cast<char>('0' + random_below(10));
     node.flags = i < masters ? node_flag::kMaster : node_flag::kReplica;
-    const size_t group = i < masters || spreads_replicas ? i % masters : 0;
-    node.config_epoch = group + 1;
+    const size_t set = i < masters || spreads_replicas ? i % masters : 0;
+    node.config_epoch = set + 1;
     if (i < masters) {
       node.slots = {{static_cast<uint16_t>(i * kSlots / masters),
                      static_cast<uint16_t>((i + 1) * kSlots / masters - 1)}};
     } else {
-      node.master_id = table.nodes[group].id;
+      node.master_id = table.nodes[set].id;
     }
     table.nodes.push_back(std::move(node));
   }

@@ -100,7 +100,7 @@ class Network {
   ClusterView view(size_t machine) const { return machines_[machine].process.state->view(); }
   const std::shared_ptr<const ClusterView>& cached_view(size_t machine);
   bool serves(size_t machine, uint16_t slot) const;
-  // All living nodes agree on each node's address, role, health, epoch, group and slots.
+  // All living nodes agree on each node's address, role, health, epoch, replica set and slots.
   bool has_equal_tables() const;
 
   void run_for(int64_t ms);
@@ -112,7 +112,8 @@ class Network {
   void say(size_t machine, const std::string& text) const;  // with SIMULATION_LOG
 
   // Starts the first machines with the table of one cluster. Its masters come first, with equal
-  // shares of the slots. Machine i belongs to group i % masters, or else to the first group.
+  // shares of the slots. Machine i belongs to replica set i % masters, or else to the first replica
+  // set.
   void start_cluster(size_t machines, size_t masters, bool spreads_replicas);
   void start(size_t machine);
   void kill(size_t machine, Death death = Death::kCrash);
@@ -138,7 +139,7 @@ class Network {
   int64_t delay_ms_max = 2, save_ms = 2;
   int64_t snapshot_ms_max = 100;       // for its transfer, and as long for its load
   std::map<uint64_t, size_t> winners;  // by epoch
-  std::map<uint16_t, Ledger> ledgers;  // by the first slot of a group
+  std::map<uint16_t, Ledger> ledgers;  // by the first slot of a replica set
   uint64_t messages = 0;
   std::map<std::string, std::vector<std::string>> names;  // DNS
 

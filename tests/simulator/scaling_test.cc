@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "cluster/state/groups.h"
+#include "cluster/state/replica_sets.h"
 #include "tests/simulator/network.h"
 
 namespace cobnut::cluster {
@@ -44,9 +44,10 @@ class SeededCluster : public Network {
     return is_met();
   }
 
-  // The groups come to have these sizes, in descending order, and equal shares of the slots.
+  // The replica sets come to have these sizes, in descending order, and equal shares of the slots.
   bool comes_to_rest(const Counts& sizes) {
-    return comes_to([&] { return !migration_ && group_sizes() == sizes && is_even() && agrees(); });
+    return comes_to(
+        [&] { return !migration_ && replica_set_sizes() == sizes && is_even() && agrees(); });
   }
 
   // Returns when the node is alone, and ends its process.
@@ -93,7 +94,7 @@ class SeededCluster : public Network {
     bool has_arrived = false;
   };
 
-  Counts group_sizes() {
+  Counts replica_set_sizes() {
     Counts sizes;
     for (const size_t master : with_role(true))
       sizes.push_back(1 + std::ranges::count_if(with_role(false), [&](size_t replica) {
@@ -185,7 +186,7 @@ TEST_CASE("seeds: nodes find each other after all addresses have changed") {
   }
 }
 
-TEST_CASE("joining: nodes that come at once fill the groups, and no slot moves twice") {
+TEST_CASE("joining: nodes that come at once fill the replica sets, and no slot moves twice") {
   SeededCluster cluster(7, 2);
   cluster.begin(7);
   CHECK(cluster.comes_to_rest({3, 3, 1}));
@@ -208,7 +209,8 @@ TEST_CASE("zones: a master and its replica are in different zones, and so are th
   }
 }
 
-TEST_CASE("zones: of two replicas, that one leaves for another group which adds a zone there") {
+TEST_CASE(
+    "zones: of two replicas, that one leaves for another replica set which adds a zone there") {
   for (const uint64_t zone_of_orphan : {2, 3}) {
     SeededCluster cluster(5, 1);
     cluster.set_zones({1, 2, zone_of_orphan, 1, 3});
@@ -223,13 +225,13 @@ TEST_CASE("zones: of two replicas, that one leaves for another group which adds 
     REQUIRE(cluster.administer(4, admin_request::Replicate{cluster[0].id}) == "OK");
     cluster.kill(3);
     REQUIRE(cluster.comes_to_rest({2, 2}));
-    cluster.pass(2 * kRegroupMs);
+    cluster.pass(2 * kRefillMs);
     CHECK(cluster.comes_to_rest({2, 2}));
     CHECK(cluster.replicas_in_zone_of_master() == 0);
   }
 }
 
-TEST_CASE("zones: groups also fill if all nodes share a zone, or if one tells none") {
+TEST_CASE("zones: replica sets also fill if all nodes share a zone, or if one tells none") {
   for (const uint64_t last_zone : {0, 1}) {
     SeededCluster cluster(4, 1);
     cluster.set_zones({1, 1, 1, last_zone});
@@ -287,7 +289,7 @@ TEST_CASE("balance: a master without seeds keeps its slots, and takes those of o
   CHECK(cluster.slots_of(0) == kSlots);
 }
 
-TEST_CASE("leaving: four groups shrink to three, whichever roles leave") {
+TEST_CASE("leaving: four replica sets shrink to three, whichever roles leave") {
   SeededCluster cluster(8, 1);
   cluster.begin(8);
   REQUIRE(cluster.comes_to_rest({2, 2, 2, 2}));

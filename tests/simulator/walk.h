@@ -1,10 +1,10 @@
-// One random walk of a group under the rule of backups. The classes of backups/rule.h decide; this
-// class is the world around them, and the judge.
+// One random walk of a replica set under the rule of backups. The classes of backups/rule.h decide;
+// this class is the world around them, and the judge.
 //
 // Anything may happen at any time: writes, acknowledgements that come late or never, elections,
 // changes of the list, crashes that lose the end of a log or the disk. Witnesses crash too, and
 // other nodes become masters of the cluster in their place. After each step no answered write may
-// be missing at a later master. In the end some copies die, and the group must go on.
+// be missing at a later master. In the end some copies die, and the replica set must go on.
 //
 // There are no clocks and no slots. The votes are an oracle: an epoch is won once at most. Where
 // all lists have witnesses the oracle is not needed, and the walk checks that.
@@ -178,7 +178,7 @@ class Walk {
   bool is_mixed_ = false;        // some lists have no witnesses
   bool is_stormy_ = false;       // any number of copies may lose the end of their logs
   bool is_broken_ = false;       // more copies have lost that end than a list has backups
-  bool is_calm_ = false;         // the faults are over, and the group must go on
+  bool is_calm_ = false;         // the faults are over, and the replica set must go on
   Set dead_ = 0;                 // the copies that are dead once the faults are over
   std::vector<Answer> answers_;
   std::map<uint64_t, Win> wins_;  // by epoch

@@ -65,7 +65,7 @@ bool Walk::has_too_many_lost(std::optional<size_t> next) const {
   return false;
 }
 
-// ---- the group goes on
+// ---- the replica set goes on
 
 // Most witnesses live. And no more copies have failed than the lists have backups, or only the
 // master lives and is not refused.
@@ -115,7 +115,7 @@ void Walk::judge_going_on() {
   if (!must_go_on(master)) return;
   is_calm_ = true;
   silent_ = dead_;
-  say("the set ", dead_, " dies. Does the group go on?");
+  say("the set ", dead_, " dies. Does the replica set go on?");
   const size_t old_entries = entries_.size();
   std::optional<Answer> fresh;
   for (int s = 0; s < kStepsMax; s++) {
@@ -130,7 +130,7 @@ void Walk::judge_going_on() {
     counts_.went_on++;
     return;
   }
-  failure_ = "the group stands still";
+  failure_ = "the replica set stands still";
 }
 
 }  // namespace cobnut::cluster::walks

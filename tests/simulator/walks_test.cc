@@ -36,7 +36,7 @@ Counts check_rule(uint64_t walks) {
   return counts;
 }
 
-TEST_CASE("walks: no answered write is lost, and the group goes on") { check_rule(2000); }
+TEST_CASE("walks: no answered write is lost, and the replica set goes on") { check_rule(2000); }
 
 TEST_CASE("walks: a dozen weaker rules are caught within 200 walks") {
   size_t caught = 0;
@@ -56,8 +56,9 @@ TEST_CASE("walks: a walk that fails tells its steps") {
 
 TEST_CASE("long simulation: a million walks under the rule of backups" * doctest::skip()) {
   const Counts counts = check_rule(1'000'000);
-  std::printf("%lu answers, %lu elections, %lu changes by witnesses; %lu groups had to go on\n",
-              counts.answers, counts.elections, counts.changes_by_witnesses, counts.went_on);
+  std::printf(
+      "%lu answers, %lu elections, %lu changes by witnesses; %lu replica sets had to go on\n",
+      counts.answers, counts.elections, counts.changes_by_witnesses, counts.went_on);
 }
 
 TEST_CASE("long simulation: the walks catch each weaker rule" * doctest::skip()) {

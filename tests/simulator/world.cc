@@ -14,7 +14,8 @@ WorldShape WorldShape::of(uint64_t seed) {
     case 0:
       return {4, 0, 1, 0, seed % 3 == 0, {kAlways}};  // the disk stands in for backups
     case 1:
-      return {5, 5, 0, 1, false, mix};  // two groups can be cut off, and the others still elect
+      return {5, 5,     0,
+              1, false, mix};  // two replica sets can be cut off, and the others still elect
     case 2:
       return {3, 6, 1, 2, seed % 3 == 0, mix};
     case 3:
@@ -63,7 +64,7 @@ World::World(const WorldShape& shape, uint64_t seed, Safeguard left_out, WorldCo
   }
 }
 
-// Half of the clusters have been upgraded, so their groups have no record of their slots.
+// Half of the clusters have been upgraded, so their replica sets have no record of their slots.
 void World::form() {
   const size_t members = shape_.masters + shape_.replicas;
   start_cluster(members, shape_.masters, true);
@@ -151,7 +152,7 @@ void World::tend_machines() {
   }
 }
 
-// The manual says to forget such a node when its group has got over the loss.
+// The manual says to forget such a node when its replica set has got over the loss.
 void World::forget_lost_nodes() {
   std::erase_if(lost_ids_, [this](const std::string& id) {
     for (size_t i = 0; i < size(); i++) {
@@ -170,17 +171,18 @@ void World::forget_lost_nodes() {
   });
 }
 
-// The operator follows the advice in the log of a source whose target group has ended.
+// The operator follows the advice in the log of a source whose target replica set has ended.
 void World::take_back_slots() {
-  const auto exists = [this](const std::string& group) {
+  const auto exists = [this](const std::string& replica_set) {
     for (size_t i = 0; i < size(); i++)
-      if ((*this)[i].is_alive() && group_of(cached_view(i)->myself()) == group) return true;
+      if ((*this)[i].is_alive() && replica_set_of(cached_view(i)->myself()) == replica_set)
+        return true;
     return false;
   };
   for (size_t i = 0; i < size(); i++) {
     if (!(*this)[i].is_alive() || is_paused(i)) continue;
     for (const auto& [name, record] : (*this)[i].copy->newest().records->migrations) {
-      if (record.kind == MigrationRecord::Kind::kGiven && !exists(record.peer_group))
+      if (record.kind == MigrationRecord::Kind::kGiven && !exists(record.peer_replica_set))
         (*this)[i].process.slot_migrator->migrations().status().cancel_exports();
     }
   }

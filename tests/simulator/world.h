@@ -64,8 +64,8 @@ class World : private Network {
   bool chance(uint64_t one_in) { return random_below(one_in) == 0; }
   std::optional<size_t> pick(const std::function<bool(size_t)>& fits);  // among running machines
   std::optional<size_t> pick_voter();
-  std::optional<size_t> pick_mate(size_t machine);  // picks another machine of the same group
-  std::vector<size_t> group_around(size_t machine);
+  std::optional<size_t> pick_mate(size_t machine);  // picks another machine of the same replica set
+  std::vector<size_t> replica_set_around(size_t machine);
   bool bears_loss_of(size_t victim);
   int64_t fault_ms();
   void crash(size_t victim, bool wants_stranger = false);
@@ -81,7 +81,7 @@ class World : private Network {
   void move_key_by_key();
   void join();
   void leave();
-  void restart_group();
+  void restart_replica_set();
   void orphan_a_master();
   std::optional<std::pair<size_t, size_t>> pick_source_and_target();
 

@@ -9,7 +9,7 @@ void World::episode() {
   if (kind < 15) return move_key_by_key();
   if (kind < 17) return join();
   if (kind < 20) return leave();
-  if (kind < 21) return restart_group();
+  if (kind < 21) return restart_replica_set();
   if (kind < 22) return orphan_a_master();
   const std::optional<size_t> victim = pick([&](size_t i) { return has_slots(i) || chance(2); });
   if (!victim) return;
@@ -126,12 +126,12 @@ void World::leave() {
 
 // The operator waits only until each node answers again. Snapshots are slow, and no log has the
 // keys. The promise holds here only while nothing else goes wrong.
-void World::restart_group() {
+void World::restart_replica_set() {
   if (!comes_to_rest()) return;
   const std::optional<size_t> master = pick_voter();
   if (!master || !pass_until([&] { return bears_loss_of(*master); }, 5 * kTimeoutMs)) return;
   const int64_t usual_ms = std::exchange(snapshot_ms_max, 2 * kTimeoutMs);
-  for (const size_t machine : group_around(*master)) {
+  for (const size_t machine : replica_set_around(*master)) {
     stop(machine);
     fates_[machine].stops_without_save = true;
     pass_until([&] { return (*this)[machine].is_alive() && !fates_[machine].stops; },
@@ -140,20 +140,22 @@ void World::restart_group() {
   snapshot_ms_max = usual_ms;
 }
 
-// A group that loses its replica for long enough gets one from a group that has more. The master of
-// that group dies as soon as the replica has gone.
+// A replica set that loses its replica for long enough gets one from a replica set that has more.
+// The master of that replica set dies as soon as the replica has gone.
 void World::orphan_a_master() {
-  const auto is_pair = [this](size_t i) { return !is_master(i) && group_around(i).size() == 2; };
+  const auto is_pair = [this](size_t i) {
+    return !is_master(i) && replica_set_around(i).size() == 2;
+  };
   const std::optional<size_t> lender = pick([this](size_t i) {
-    return has_slots(i) && std::ssize(group_around(i)) > 1 + shape_.backup_count;
+    return has_slots(i) && std::ssize(replica_set_around(i)) > 1 + shape_.backup_count;
   });
   const std::optional<size_t> victim = pick(is_pair);
   if (!lender || !victim) return;
-  const size_t before = group_around(*lender).size();
+  const size_t before = replica_set_around(*lender).size();
   crash(*victim);
   if (!lost_ids_.empty()) return;
   fates_[*victim].starts_ms = now_ms() + 9 * kTimeoutMs;
-  pass_until([&] { return group_around(*lender).size() != before; }, 9 * kTimeoutMs);
+  pass_until([&] { return replica_set_around(*lender).size() != before; }, 9 * kTimeoutMs);
   crash(*lender);
 }
 

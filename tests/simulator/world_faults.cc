@@ -16,21 +16,22 @@ std::optional<size_t> World::pick_voter() {
 }
 
 std::optional<size_t> World::pick_mate(size_t machine) {
-  const std::string group = group_of(*this, machine);
-  return pick([&](size_t i) { return i != machine && group_of(*this, i) == group; });
+  const std::string replica_set = replica_set_of(*this, machine);
+  return pick([&](size_t i) { return i != machine && replica_set_of(*this, i) == replica_set; });
 }
 
-std::vector<size_t> World::group_around(size_t machine) {
+std::vector<size_t> World::replica_set_around(size_t machine) {
   std::vector<size_t> members = {machine};
   for (size_t i = 0; i < size() && (*this)[machine].is_alive(); i++) {
-    if (i != machine && (*this)[i].is_alive() && group_of(*this, i) == group_of(*this, machine))
+    if (i != machine && (*this)[i].is_alive() &&
+        replica_set_of(*this, i) == replica_set_of(*this, machine))
       members.push_back(i);
   }
   return members;
 }
 
 // Each list that names the victim must have a backup to spare. A copy that has gone to another
-// group, or a master that never had a backup, is the cluster's own doing and no excuse.
+// replica set, or a master that never had a backup, is the cluster's own doing and no excuse.
 bool World::bears_loss_of(size_t victim) {
   if (shape_.backup_count == 0) return false;
   if (!fates_[victim].has_had_backup) return true;
@@ -38,7 +39,7 @@ bool World::bears_loss_of(size_t victim) {
     for (size_t i = 0; i < size(); i++) {
       const Machine& machine = (*this)[i];
       if (machine.id != id.bytes() || !machine.is_alive()) continue;
-      const bool is_member = group_of(*this, i) == roster.group.bytes();
+      const bool is_member = replica_set_of(*this, i) == roster.replica_set.bytes();
       return is_member ? !machine.process.backups.is_whole : i == reset_machine_;
     }
     return true;
@@ -73,7 +74,7 @@ void World::crash(size_t victim, bool wants_stranger) {
   Death death = is_stranger || (may_lose && chance(3)) ? Death::kWipedData : Death::kCrash;
   if (!may_lose && !has_synced_log) death = Death::kShutdown;
   if (may_lose && !is_stranger && fates_[victim].has_had_backup &&
-      machine.copy->has_snapshot(group_of(*this, victim)) && chance(2)) {
+      machine.copy->has_snapshot(replica_set_of(*this, victim)) && chance(2)) {
     death = Death::kOldLog;
     counts_.old_logs++;
   }
@@ -140,7 +141,7 @@ void World::strike(size_t victim) {
     case 6:
       return partition({victim}, port);
     case 7:
-      return partition(group_around(victim), port);
+      return partition(replica_set_around(victim), port);
     case 8:
       say(victim, "Links break");
       return break_links(victim);
@@ -163,10 +164,10 @@ void World::strike_pair(size_t source, size_t target) {
     case 0:
       return partition({source, target}, Port::kBus);
     case 1:
-      partition(group_around(target), chance(2) ? Port::kBus : Port::kBoth);
+      partition(replica_set_around(target), chance(2) ? Port::kBus : Port::kBoth);
       return strike(source);
     case 2:
-      partition(group_around(source), chance(2) ? Port::kBus : Port::kBoth);
+      partition(replica_set_around(source), chance(2) ? Port::kBus : Port::kBoth);
       return strike(target);
     case 3:
       strike(source);

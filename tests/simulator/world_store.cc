@@ -79,7 +79,7 @@ void World::strike_session(size_t machine) {
 }
 
 void World::take_snapshot(size_t machine) {
-  if (is_running(machine)) (*this)[machine].copy->take_snapshot(group_of(*this, machine));
+  if (is_running(machine)) (*this)[machine].copy->take_snapshot(replica_set_of(*this, machine));
 }
 
 // ---- episodes
@@ -224,31 +224,32 @@ void World::hand_on_unsent_key() {
 void World::cut_replication(size_t master, int64_t ms) {
   faults_end_ms_ = std::max(faults_end_ms_, now_ms() + ms);
   say(master, "Its replicas get nothing for " + std::to_string(ms) + " ms");
-  for (const size_t mate : group_around(master))
+  for (const size_t mate : replica_set_around(master))
     if (mate != master) cut(master, mate, ms, Port::kClients);
 }
 
-// A group loses the database while a batch is under way. It fails over, and gives the slot away.
+// A replica set loses the database while a batch is under way. It fails over, and gives the slot
+// away.
 void World::hand_on_after_failover() {
   const auto pair = pick_source_and_target();
   if (!pair || !pick_mate(pair->first) || !heat_slot_of(pair->first)) return;
   const auto [source, target] = *pair;
-  const std::string group = group_of(*this, source);
+  const std::string replica_set = replica_set_of(*this, source);
   const int64_t away_ms = 3 * kTimeoutMs + random_below(2 * kTimeoutMs);
   faults_end_ms_ = std::max(faults_end_ms_, now_ms() + away_ms + kTimeoutMs);
   pass(kTimeoutMs / 5);
-  for (const size_t member : group_around(source))
+  for (const size_t member : replica_set_around(source))
     database->cut(member, away_ms + (member == source ? 0 : kTimeoutMs));
   if (shape_.loses_writes && chance(2)) cut_replication(source, 2 * kTimeoutMs);
   clients_.request(hot_key_ + 1, true);
   pass(kTimeoutMs / 5);
   crash(source);
   const auto has_successor = [&] {
-    const std::optional<size_t> master = master_of(*this, group);
+    const std::optional<size_t> master = master_of(*this, replica_set);
     return master && master != source && (*this)[*master].process.is_writable(now_ms());
   };
   if (!pass_until(has_successor, 2 * kTimeoutMs)) return;
-  const size_t successor = master_of(*this, group).value_or(source);
+  const size_t successor = master_of(*this, replica_set).value_or(source);
   if (chance(2) || !reshard_.is_idle() || !is_running(target) || !has_slots(target)) {
     move_hot_slot(successor, target);
   } else {
@@ -291,8 +292,8 @@ void World::restore_after_migration() {
   pass(kTimeoutMs);
   const size_t victim = chance(2) ? source : target;
   if (comes_to_rest() && empties_outboxes() && is_running(victim) && has_slots(victim) &&
-      group_around(victim).size() == 1 &&
-      (*this)[victim].copy->has_snapshot(group_of(*this, victim)))
+      replica_set_around(victim).size() == 1 &&
+      (*this)[victim].copy->has_snapshot(replica_set_of(*this, victim)))
     restore(victim);
 }
 

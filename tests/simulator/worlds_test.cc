@@ -62,12 +62,12 @@ void find_harm(Shapes shapes, Safeguard left_out, Bytes harm) {
 }
 
 TEST_CASE("whole cluster: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
-  for (int number = 1; number <= static_cast<int>(Safeguard::kReleaseBeforeRegroup); number++) {
-    // A replica that has synced from a stranger, or has left too early, leaves its group without a
-    // candidate. Then no client can see what is lost.
+  for (int number = 1; number <= static_cast<int>(Safeguard::kReleaseBeforeJoining); number++) {
+    // A replica that has synced from a stranger, or has left too early, leaves its replica set
+    // without a candidate. Then no client can see what is lost.
     const auto left_out = static_cast<Safeguard>(number);
     const bool stalls =
-        left_out == Safeguard::kMasterIdentity || left_out == Safeguard::kReleaseBeforeRegroup;
+        left_out == Safeguard::kMasterIdentity || left_out == Safeguard::kReleaseBeforeJoining;
     find_harm(WorldShape::of, left_out, stalls ? "does not serve" : "acknowledged write");
   }
 }

@@ -16,7 +16,7 @@ std::string write_backup_message(const BackupMessage& message) {
   std::string data(kModuleId);
   put_number(data, kNoteBytes, 4);
   put_number(data, static_cast<uint8_t>(message.kind), 1);
-  data += message.group.bytes();
+  data += message.replica_set.bytes();
   const DataVersion& data_version = message.data_version;
   for (const uint64_t number : {message.epoch, message.promise, data_version.roster.epoch,
                                 data_version.roster.serial, data_version.offset})
@@ -35,7 +35,7 @@ std::optional<BackupMessage> read_backup_message(Bytes data) {
     return std::nullopt;
   data.remove_prefix(kModuleHeadBytes - 1);
   BackupMessage message = {.kind = static_cast<BackupMessage::Kind>(take_number(data, 1)),
-                           .group = NodeId(data)};
+                           .replica_set = NodeId(data)};
   data.remove_prefix(kNodeIdBytes);
   DataVersion& data_version = message.data_version;
   for (uint64_t* number : {&message.epoch, &message.promise, &data_version.roster.epoch,
@@ -50,7 +50,7 @@ std::optional<BackupMessage> read_backup_message(Bytes data) {
   message.wants_out = (flags & kWantsOut) != 0;
   message.loads = (flags & kLoads) != 0;
   if (message.kind > BackupMessage::Kind::kStored || message.role > BackupMessage::Role::kDeposed ||
-      !is_node_id(message.group.bytes()))
+      !is_node_id(message.replica_set.bytes()))
     return std::nullopt;
   return message;
 }

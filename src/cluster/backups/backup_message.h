@@ -2,7 +2,7 @@
 // is sent only to Cobnut nodes. Any thread, no state.
 //
 //   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
-//   40   group       u64  epoch        u64  promise
+//   40   replica set       u64  epoch        u64  promise
 //   u64  epoch, u64 serial of a roster        u64  offset
 //   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out, 32 loads
 //
@@ -18,7 +18,7 @@ namespace cobnut::cluster {
 
 struct BackupMessage {
   enum class Kind : uint8_t {
-    kStatus,  // to the nodes of the group, again and again
+    kStatus,  // to the nodes of the replica set, again and again
     kAskCopy,
     kAnswer,
     kAskWitness,
@@ -34,7 +34,7 @@ struct BackupMessage {
   };
 
   Kind kind = Kind::kStatus;
-  NodeId group;
+  NodeId replica_set;
   uint64_t epoch = 0;          // the candidate's. In a status, that of a master's rosters; 0: none
   uint64_t promise = 0;        // the sender's, as a copy or as a witness
   DataVersion data_version;    // the sender's; for witnesses only the roster counts

@@ -11,7 +11,7 @@ void read_twice(Bytes data) {
   if (!message) return;
   ASSERT(message->kind <= BackupMessage::Kind::kStored &&
          message->role <= BackupMessage::Role::kDeposed);
-  ASSERT(is_node_id(message->group.bytes()));
+  ASSERT(is_node_id(message->replica_set.bytes()));
   ASSERT(read_backup_message(write_backup_message(*message)) == message);
 }
 
@@ -20,7 +20,7 @@ void fuzz(Bytes input) {
   FuzzChoices choices(input);
   const auto number = [&] { return uint64_t{choices.below(65536)} << choices.below(49); };
   const BackupMessage message = {.kind = static_cast<BackupMessage::Kind>(choices.below(7)),
-                                 .group = NodeId(choices.id()),
+                                 .replica_set = NodeId(choices.id()),
                                  .epoch = number(),
                                  .promise = number(),
                                  .data_version = {{number(), number()}, number(), choices.flip()},

@@ -1,6 +1,6 @@
 #include "cluster/backups/backups.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/backups/witnessing.h"
 
 namespace cobnut::cluster {
@@ -9,12 +9,14 @@ namespace {
 // Replication and the disk report with the ticks. The pauses grow with the time that a step takes.
 constexpr int64_t kFastTickMsMin = 2, kFastTicks = 4;
 
-// A node that has left a group has none of its data. The roster of a candidate may still name it.
-void answer_former_group(BusContext& bus, const NodeId& candidate, const BackupMessage& request) {
-  if (!bus.settings.keeps(Safeguard::kReleaseBeforeRegroup)) return;
+// A node that has left a replica set has none of its data. The roster of a candidate may still name
+// it.
+void answer_former_replica_set(BusContext& bus, const NodeId& candidate,
+                               const BackupMessage& request) {
+  if (!bus.settings.keeps(Safeguard::kReleaseBeforeJoining)) return;
   send_backup_message(bus, candidate,
                       {.kind = BackupMessage::Kind::kAnswer,
-                       .group = request.group,
+                       .replica_set = request.replica_set,
                        .epoch = request.epoch,
                        .is_granted = true});
 }
@@ -54,9 +56,9 @@ void Backups::take(BusContext& bus, const NodeId& sender, const BackupMessage& m
     return take_told_roster(bus, sender, message);
   if (message.kind == BackupMessage::Kind::kAskWitness)
     return take_witness_request(bus, sender, message);
-  if (message.group != bus.copy.group && message.kind == BackupMessage::Kind::kAskCopy)
-    return answer_former_group(bus, sender, message);
-  if (message.group != bus.copy.group) return;
+  if (message.replica_set != bus.copy.replica_set && message.kind == BackupMessage::Kind::kAskCopy)
+    return answer_former_replica_set(bus, sender, message);
+  if (message.replica_set != bus.copy.replica_set) return;
   if (message.kind == BackupMessage::Kind::kStatus) return own_.take_status(bus, sender, message);
   if (message.kind == BackupMessage::Kind::kStored)
     return leader_.take_stored(bus, sender, message);

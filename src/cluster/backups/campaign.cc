@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/state/voters.h"
 
@@ -35,7 +35,7 @@ bool most_miss_master(const BusContext& bus) {
 }
 
 // The failure of a master is remembered for a while after it has come back. A master without slots
-// is replaced too, because its group may have taken some that the table does not show yet.
+// is replaced too, because its replica set may have taken some that the table does not show yet.
 bool lacks_leader(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.is_master()) return bus.copy.is_deposed() && is_heard_by_most(bus);
@@ -57,10 +57,10 @@ bool awaits_successor(const BusContext& bus, uint64_t own_attempt) {
   });
 }
 
-// A node that has joined while this one was away tells its group only with its first answer.
-bool may_be_in_own_group(const BusContext& bus, const Node& node) {
+// A node that has joined while this one was away tells its replica set only with its first answer.
+bool may_be_in_own_replica_set(const BusContext& bus, const Node& node) {
   const Node& head = node.head();
-  return is_in_own_group(bus, node) ||
+  return is_in_own_replica_set(bus, node) ||
          (head.added_ms > bus.myself().added_ms && head.answered_ping_ms == kNever);
 }
 
@@ -113,14 +113,15 @@ void Campaign::advance(BusContext& bus, Election& election, Leader& leader, bool
   if (gives_up_) finish(bus, election, leader);
 }
 
-// A master without data needs no election if no other node of its group has any. Its successor may
-// be in the table as a master, or not at all. A first roster would outrank that of a successor.
+// A master without data needs no election if no other node of its replica set has any. Its
+// successor may be in the table as a master, or not at all. A first roster would outrank that of a
+// successor.
 bool Campaign::is_alone_with_nothing(const BusContext& bus) {
   if (!own_data_version(bus).is_empty()) return false;
   const bool minds_syncs = bus.settings.keeps(Safeguard::kLastCopy);
   waits_for_.clear();
   for (const auto& node : bus.members.others()) {
-    if (!may_be_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
+    if (!may_be_in_own_replica_set(bus, *node) || node->make == Node::Make::kOther) continue;
     const BackupMessage* const status = fresh_status(bus, node->id);
     // The report of a member comes with the newest lists that it knows.
     const bool is_unreported = !bus.rules.admits_by_gossip && peer_with(bus, node->id) == nullptr;
@@ -155,7 +156,7 @@ bool Campaign::is_our_turn(BusContext& bus) {
   }
   if (!newer.empty() || (own.is_empty() && !myself.is_master()))
     waits_for_ = newer.empty() ? NodeIds{myself.master->id} : newer;
-  const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
+  const int64_t delay_ms = rank == 0 ? replica_set_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
   return newer.empty() && bus.is_due(std::max(began_ms_ + delay_ms, backoff_until_ms_));
 }
 
@@ -177,7 +178,7 @@ void Campaign::ask(BusContext& bus, const Roster& roster) {
   if (bus.since(asked_ms_) < kAskAgainMs) return;
   asked_ms_ = bus.now_ms;
   BackupMessage request = {.kind = BackupMessage::Kind::kAskCopy,
-                           .group = bus.copy.group,
+                           .replica_set = bus.copy.replica_set,
                            .epoch = epoch_,
                            .data_version = own_data_version(bus)};
   NodeIds copies = roster.copies();

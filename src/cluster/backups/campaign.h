@@ -1,9 +1,9 @@
-// This node as a candidate in a group with backups. It collects the promises of copies and
+// This node as a candidate in a replica set with backups. It collects the promises of copies and
 // witnesses. Then a replica asks for votes, and a deposed master goes on without them. The bus
 // thread.
 //
 // Only rule.h decides whether it may win. All that is decided here is when to try, so that the
-// copies of a group do not get in each other's way.
+// copies of a replica set do not get in each other's way.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
-// This node as a copy of its group's data, and as a witness for all groups. It is a part of
-// BusContext, and the bus thread owns it.
+// This node as a copy of its replica set's data, and as a witness for all replica sets. It is a
+// part of BusContext, and the bus thread owns it.
 #pragma once
 
 #include <deque>
@@ -12,31 +12,31 @@
 namespace cobnut::cluster {
 
 struct CopyState {
-  // -- nodes.conf has these while the group is ruled
-  bool is_ruled = false;  // the group has backups, so the rule holds for it
-  NodeId group;           // whose data the trust is about
+  // -- nodes.conf has these while the replica set is ruled
+  bool is_ruled = false;  // the replica set has backups, so the rule holds for it
+  NodeId replica_set;     // whose data the trust is about
   Promise promise;
   Trust trust_after_crash = Trust::kNone;
 
   Trust trust = Trust::kNone;
-  std::shared_ptr<const Roster> roster;  // the newest of this group; nullptr: there is none
+  std::shared_ptr<const Roster> roster;  // the newest of this replica set; nullptr: there is none
 
   // -- a master
   uint64_t term = 0;            // the epoch of the rosters that this process writes; 0: none
   bool has_won_term = false;    // by the rule, so its data have every acknowledged write
   bool has_settled = false;     // A roster of this term has been settled.
   int64_t deposed_ms = kNever;  // since then it serves nothing, until it is elected again
-  bool is_outdated = false;     // and a witness knows a later master of its group
+  bool is_outdated = false;     // and a witness knows a later master of its replica set
   bool is_deposed() const { return deposed_ms != kNever; }
 
   // -- a replica
-  int64_t asked_out_ms = kNever;  // when it last wanted to leave its group
+  int64_t asked_out_ms = kNever;  // when it last wanted to leave its replica set
 
   struct Status {
     BackupMessage message;
     int64_t heard_ms;
   };
-  std::map<NodeId, Status> statuses;  // from the other nodes in the group
+  std::map<NodeId, Status> statuses;  // from the other nodes in the replica set
 
   Gate gate;                 // the last one that replication was given
   uint64_t needed_gate = 0;  // what this node has promised holds from this gate on
@@ -46,7 +46,7 @@ struct CopyState {
   int64_t fast_ticks_since_ms = kNever;  // ticks come often for a while after this time
 };
 
-struct WitnessedGroup {
+struct WitnessedReplicaSet {
   Witness witness;
   bool has_backups = false;  // by the roster that it knows
   NodeId allowed;            // the candidate that has its promise; it is lost in a restart

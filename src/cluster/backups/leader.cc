@@ -1,7 +1,7 @@
 #include "cluster/backups/leader.h"
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/state/voters.h"
 
@@ -96,7 +96,7 @@ void Leader::begin_term(BusContext& bus, uint64_t epoch) {
 
 void Leader::begin_anew(BusContext& bus) {
   bus.current_epoch = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
-  Roster first = {{bus.current_epoch, 1}, bus.copy.group, bus.myself().id, first_lists(bus)};
+  Roster first = {{bus.current_epoch, 1}, bus.copy.replica_set, bus.myself().id, first_lists(bus)};
   write(bus, std::move(first), true);
   bus.actions->roster->gives_up_writes = true;
   bus.copy.has_won_term = false;
@@ -170,7 +170,7 @@ void Leader::tell_witnesses(BusContext& bus) {
     if (contains(round_->stored_by(), witness) || contains(refused_by_, witness)) continue;
     send_backup_message(bus, witness,
                         {.kind = BackupMessage::Kind::kTellRoster,
-                         .group = roster.group,
+                         .replica_set = roster.replica_set,
                          .data_version = {.roster = roster.version},
                          .has_backups = roster.has_backups()});
   }

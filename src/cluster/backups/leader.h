@@ -1,5 +1,5 @@
-// This node as a master with backups: it writes the rosters of its group, and tells the witnesses.
-// The bus thread.
+// This node as a master with backups: it writes the rosters of its replica set, and tells the
+// witnesses. The bus thread.
 //
 // It writes one roster at a time. The next one waits until replication reports the position of the
 // last one.
@@ -15,8 +15,8 @@ class Leader {
  public:
   // The first roster of an epoch that this node has won by the rule.
   void begin_term(BusContext& bus, uint64_t epoch);
-  // The first roster without an election: the group has had no backups, or what its copies have is
-  // given up.
+  // The first roster without an election: the replica set has had no backups, or what its copies
+  // have is given up.
   void begin_anew(BusContext& bus);
   void end(BusContext& bus);  // this node is a replica now
 

@@ -1,7 +1,7 @@
 #include "cluster/backups/own_copy.h"
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
@@ -28,7 +28,7 @@ uint64_t open_epoch(const BusContext& bus) {
 
 BackupMessage own_status(const BusContext& bus) {
   const CopyState& copy = bus.copy;
-  BackupMessage status = {.group = copy.group,
+  BackupMessage status = {.replica_set = copy.replica_set,
                           .epoch = copy.term,
                           .promise = copy.promise.epoch(),
                           .data_version = own_data_version(bus)};
@@ -77,18 +77,19 @@ bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Backu
   } else {
     send_backup_message(bus, candidate,
                         {.kind = BackupMessage::Kind::kAnswer,
-                         .group = message.group,
+                         .replica_set = message.replica_set,
                          .epoch = message.epoch,
                          .promise = bus.copy.promise.epoch()});
   }
   return is_new;
 }
 
-// The promise outlasts a change of the group, because epochs are those of the whole cluster.
+// The promise outlasts a change of the replica set, because epochs are those of the whole cluster.
 void OwnCopy::check_data(BusContext& bus) {
   CopyState& copy = bus.copy;
-  if (const NodeId& group = bus.myself().head().group; group != copy.group) {
-    copy.group = group;
+  if (const NodeId& replica_set = bus.myself().head().replica_set;
+      replica_set != copy.replica_set) {
+    copy.replica_set = replica_set;
     copy.statuses.clear();
     copy.term = 0;
     copy.asked_out_ms = kNever;
@@ -99,7 +100,7 @@ void OwnCopy::check_data(BusContext& bus) {
                 [&](const auto& entry) { return !bus.members.find(entry.first.bytes()); });
   if (bus.myself().is_master() && copy.term != 0) return;  // it knows what it has written
   const std::shared_ptr<const Roster>& in_data = bus.replication.copy.roster;
-  copy.roster = in_data != nullptr && in_data->group == copy.group ? in_data : nullptr;
+  copy.roster = in_data != nullptr && in_data->replica_set == copy.replica_set ? in_data : nullptr;
   if (copy.roster == nullptr && copy.trust != Trust::kNone) lose_trust(bus);
   if (bus.myself().is_master()) return;
   check_snapshot(bus);
@@ -150,7 +151,7 @@ void OwnCopy::tell(BusContext& bus, const Leader& leader) {
     send_backup_message(
         bus, promised_to_,
         {.kind = BackupMessage::Kind::kAnswer,
-         .group = bus.copy.group,
+         .replica_set = bus.copy.replica_set,
          .epoch = promised_epoch_,
          .promise = promised_epoch_,
          .data_version = own_data_version(bus),
@@ -201,7 +202,7 @@ void OwnCopy::send_status(BusContext& bus, const Leader& leader) {
   if (std::exchange(status_, news) == news && !is_due) return;
   status_ms_ = bus.now_ms;
   for (const auto& node : bus.members.others()) {
-    if (!is_in_own_group(bus, *node)) continue;
+    if (!is_in_own_replica_set(bus, *node)) continue;
     status.is_granted = leader.lets_go(bus, node->id);
     send_backup_message(bus, node->id, status);
   }

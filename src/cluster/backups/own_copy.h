@@ -1,5 +1,5 @@
 // This node as one copy among others: whom it may follow, how far its data can be trusted, and what
-// it tells its group. The bus thread.
+// it tells its replica set. The bus thread.
 #pragma once
 
 #include "cluster/backups/leader.h"

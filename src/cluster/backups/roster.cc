@@ -49,11 +49,11 @@ Roster Roster::with_list(CopyList list) const {
 }
 
 Roster Roster::with_last_list() const {
-  return {{version.epoch, version.serial + 1}, group, master, {lists.back()}};
+  return {{version.epoch, version.serial + 1}, replica_set, master, {lists.back()}};
 }
 
 Roster Roster::of_winner(const NodeId& winner, uint64_t epoch) const {
-  return {{epoch, 1}, group, winner, lists};
+  return {{epoch, 1}, replica_set, winner, lists};
 }
 
 Roster Roster::without(const NodeIds& gone) const {
@@ -84,7 +84,7 @@ bool read_ids(Bytes text, NodeIds* ids) {
 
 std::string write_roster(const Roster& roster) {
   std::string text = std::to_string(roster.version.epoch) + " " +
-                     std::to_string(roster.version.serial) + " " + roster.group.text() + " " +
+                     std::to_string(roster.version.serial) + " " + roster.replica_set.text() + " " +
                      roster.master.text();
   for (const CopyList& list : roster.lists) {
     text += " " + std::to_string(list.backup_count) + ":" + joined(list.copies) + ":" +
@@ -96,11 +96,11 @@ std::string write_roster(const Roster& roster) {
 std::optional<Roster> read_roster(Bytes text) {
   const std::optional<uint64_t> epoch = parse_uint(cut_field(&text, ' '));
   const std::optional<uint64_t> serial = parse_uint(cut_field(&text, ' '));
-  const Bytes group = cut_field(&text, ' ');
+  const Bytes replica_set = cut_field(&text, ' ');
   const Bytes master = cut_field(&text, ' ');
-  if (!epoch || serial.value_or(0) == 0 || !is_node_id(group) || !is_node_id(master))
+  if (!epoch || serial.value_or(0) == 0 || !is_node_id(replica_set) || !is_node_id(master))
     return std::nullopt;
-  Roster roster = {{*epoch, *serial}, NodeId(group), NodeId(master)};
+  Roster roster = {{*epoch, *serial}, NodeId(replica_set), NodeId(master)};
   do {
     std::optional<CopyList> list = read_list(cut_field(&text, ' '));
     if (!list || roster.lists.size() == Roster::kListsMax) return std::nullopt;

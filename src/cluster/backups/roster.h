@@ -1,5 +1,5 @@
-// A roster says which nodes are the copies of a group's data. The master writes it into the stream
-// of changes, so each copy knows the roster that belongs to its data. Plain data.
+// A roster says which nodes are the copies of a replica set's data. The master writes it into the
+// stream of changes, so each copy knows the roster that belongs to its data. Plain data.
 #pragma once
 
 #include <algorithm>
@@ -44,7 +44,7 @@ struct Roster {
   static constexpr size_t kListsMax = 64;
 
   RosterVersion version;
-  NodeId group, master;
+  NodeId replica_set, master;
   std::vector<CopyList> lists;  // the newest is the last. The others stay until all agree to it
 
   bool has_backups() const;  // a list has a backup-count
@@ -59,7 +59,7 @@ struct Roster {
   Roster without(const NodeIds& gone) const;
 };
 
-// "epoch serial group master list...". A list is "backup-count:copy,copy:witness,witness".
+// "epoch serial replica-set master list...". A list is "backup-count:copy,copy:witness,witness".
 std::string write_roster(const Roster& roster);
 std::optional<Roster> read_roster(Bytes text);
 std::string joined(const NodeIds& ids);   // between commas

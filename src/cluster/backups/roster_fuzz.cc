@@ -13,7 +13,7 @@ void read_twice(Bytes text) {
   for (const CopyList& list : first->lists) ASSERT(list.backups() < list.copies.size());
   const std::optional<Roster> second = read_roster(write_roster(*first));
   ASSERT(second && second->version == first->version && second->lists == first->lists);
-  ASSERT(second->group == first->group && second->master == first->master);
+  ASSERT(second->replica_set == first->replica_set && second->master == first->master);
 }
 
 NodeIds chosen_ids(FuzzChoices& choices, int least) {

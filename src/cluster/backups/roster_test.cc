@@ -66,7 +66,7 @@ TEST_CASE("roster: its text is read back") {
   const std::optional<Roster> read = read_roster(write_roster(roster));
   REQUIRE(read);
   CHECK(read->version == roster.version);
-  CHECK(read->group == roster.group);
+  CHECK(read->replica_set == roster.replica_set);
   CHECK(read->master == roster.master);
   CHECK(read->lists == roster.lists);
 }

@@ -101,7 +101,7 @@ class RosterRound {
 
 // ---- a witness
 
-// What a node keeps on disk for one group, whose data it does not have.
+// What a node keeps on disk for one replica set, whose data it does not have.
 struct Witness {
   Promise promise;
   RosterVersion known;

@@ -1,20 +1,20 @@
 #include "cluster/backups/witnessing.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 
 namespace cobnut::cluster {
 namespace {
 
-// nullptr: this node can't be a witness for the group now.
-WitnessedGroup* entry_of(BusContext& bus, const NodeId& group) {
-  const bool has_room = bus.witnessed.size() < kNodesMax || bus.witnessed.contains(group);
-  return bus.can_save && has_room ? &bus.witnessed[group] : nullptr;
+// nullptr: this node can't be a witness for the replica set now.
+WitnessedReplicaSet* entry_of(BusContext& bus, const NodeId& replica_set) {
+  const bool has_room = bus.witnessed.size() < kNodesMax || bus.witnessed.contains(replica_set);
+  return bus.can_save && has_room ? &bus.witnessed[replica_set] : nullptr;
 }
 
 }  // namespace
 
 void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage& message) {
-  WitnessedGroup* const entry = entry_of(bus, message.group);
+  WitnessedReplicaSet* const entry = entry_of(bus, message.replica_set);
   if (entry == nullptr) return;
   const RosterVersion before = entry->witness.known;
   const bool is_stored = entry->witness.store(message.data_version.roster);
@@ -24,7 +24,7 @@ void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage
   }
   send_backup_message(bus, master,
                       {.kind = BackupMessage::Kind::kStored,
-                       .group = message.group,
+                       .replica_set = message.replica_set,
                        .promise = entry->witness.promise.epoch(),
                        .data_version = message.data_version,
                        .is_granted = is_stored});
@@ -32,7 +32,7 @@ void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage
 
 // A request that comes again gets the same answer.
 void take_witness_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message) {
-  WitnessedGroup* const entry = entry_of(bus, message.group);
+  WitnessedReplicaSet* const entry = entry_of(bus, message.replica_set);
   if (entry == nullptr) return;
   Witness& witness = entry->witness;
   if (witness.allow(message.epoch, message.data_version.roster)) {
@@ -42,7 +42,7 @@ void take_witness_request(BusContext& bus, const NodeId& candidate, const Backup
   send_backup_message(
       bus, candidate,
       {.kind = BackupMessage::Kind::kAllowance,
-       .group = message.group,
+       .replica_set = message.replica_set,
        .epoch = message.epoch,
        .promise = witness.promise.epoch(),
        .data_version = {.roster = witness.known},
@@ -51,11 +51,11 @@ void take_witness_request(BusContext& bus, const NodeId& candidate, const Backup
 
 bool bypasses_witness(const BusContext& bus, const Node& candidate, uint64_t epoch) {
   const Node& master = *candidate.master;
-  const auto entry = bus.witnessed.find(master.group);
+  const auto entry = bus.witnessed.find(master.replica_set);
   if (entry == bus.witnessed.end() || master.make == Node::Make::kOther) return false;
-  const WitnessedGroup& group = entry->second;
-  return group.has_backups &&
-         (group.witness.promise.epoch() != epoch || group.allowed != candidate.id);
+  const WitnessedReplicaSet& replica_set = entry->second;
+  return replica_set.has_backups &&
+         (replica_set.witness.promise.epoch() != epoch || replica_set.allowed != candidate.id);
 }
 
 }  // namespace cobnut::cluster

@@ -9,18 +9,18 @@ namespace {
 
 TEST_CASE("witness: its promise to one replica brings no other replica a vote") {
   Node master, allowed, rival;
-  master.group = id_of('0');
+  master.replica_set = id_of('0');
   allowed.id = id_of('1');
   rival.id = id_of('2');
   allowed.master = rival.master = &master;
   BusContext bus;
-  CHECK_FALSE(bypasses_witness(bus, rival, 5));  // nothing is known of the group
+  CHECK_FALSE(bypasses_witness(bus, rival, 5));  // nothing is known of the replica set
 
-  WitnessedGroup& group = bus.witnessed[master.group];
-  group.has_backups = true;
+  WitnessedReplicaSet& replica_set = bus.witnessed[master.replica_set];
+  replica_set.has_backups = true;
   CHECK(bypasses_witness(bus, allowed, 5));
-  REQUIRE(group.witness.allow(5, {}));
-  group.allowed = allowed.id;
+  REQUIRE(replica_set.witness.allow(5, {}));
+  replica_set.allowed = allowed.id;
   CHECK_FALSE(bypasses_witness(bus, allowed, 5));
   CHECK(bypasses_witness(bus, rival, 5));
   CHECK(bypasses_witness(bus, allowed, 6));

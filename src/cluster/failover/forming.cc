@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/founder.h"
 #include "cluster/failover/group_status.h"
 #include "cluster/failover/member_changes.h"
@@ -38,7 +38,7 @@ void enter_group(BusContext& bus, MembershipRecord membership) {
   state.formed_ms = bus.now_ms;
   state.was_member = state.wants_to_found = false;
   state.replicaof.reset();
-  bus.myself().group = state.membership.group;
+  bus.myself().replica_set = state.membership.group;
   bus.changed();
 }
 

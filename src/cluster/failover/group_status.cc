@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/founder.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"

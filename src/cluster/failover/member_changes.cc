@@ -47,7 +47,7 @@ NodeIds needed_nodes(const BusContext& bus) {
   if (const Node* const owner = bus.slots.owner(0)) add_once(needed, owner->id);
   for (const NodeIds& list : bus.failover.membership.members.lists)
     for (const NodeId& id : list) add_once(needed, id);
-  if (bus.copy.roster != nullptr && bus.copy.roster->group == bus.failover.membership.group)
+  if (bus.copy.roster != nullptr && bus.copy.roster->replica_set == bus.failover.membership.group)
     for (const NodeId& id : bus.copy.roster->witnesses()) add_once(needed, id);
   for (const Peer& peer : bus.failover.peers) {
     if (!peer.is_listed || !is_reachable(bus, peer) || !is_in_own_group(bus, peer)) continue;
@@ -110,7 +110,7 @@ Node& node_of_group(BusContext& bus, const NodeId& id) {
   Node* const node =
       bus.members.add(id.bytes(), node_flag::kReplica | node_flag::kNoAddress, bus.now_ms);
   ASSERT(node != nullptr);  // The messages that name nodes are far too short to fill the table.
-  node->group = bus.failover.membership.group;
+  node->replica_set = bus.failover.membership.group;
   node->make = Node::Make::kCobnut;
   bus.changed();
   return *node;
@@ -125,7 +125,7 @@ void adopt_member_lists(BusContext& bus) {
     bus.changed();
   };
   const Roster* const roster = bus.copy.roster.get();
-  if (roster != nullptr && roster->group == state.membership.group &&
+  if (roster != nullptr && roster->replica_set == state.membership.group &&
       roster->version > members.version)
     adopt(MemberLists::of(*roster));
   for (const Peer& peer : state.peers)

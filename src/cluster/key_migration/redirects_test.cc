@@ -81,7 +81,8 @@ TEST_CASE_FIXTURE(ClusterHarness,
   CHECK_EQ(turn(), "-CLUSTERDOWN The cluster is down\r\n");
 }
 
-TEST_CASE_FIXTURE(ClusterHarness, "slots: shard channels end when their slot leaves the group") {
+TEST_CASE_FIXTURE(ClusterHarness,
+                  "slots: shard channels end when their slot leaves the replica set") {
   server.channels.subscribe(*client, ChannelKind::kShardChannel, "a");
   server.channels.subscribe(*client, ChannelKind::kShardChannel, "b");
   set_slot("b", kOfMaster);

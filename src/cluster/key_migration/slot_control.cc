@@ -57,7 +57,7 @@ void set_lost_entries_aside(Server& server, const Shard& shard, Effects* effects
   }
 }
 
-bool is_of_group(SlotState state) { return is_owned(state) || state == SlotState::kOfMaster; }
+bool is_of_replica_set(SlotState state) { return is_owned(state) || state == SlotState::kOfMaster; }
 
 void end_shard_channels(Server& server) {
   for (Mailbox* loop : server.loops) {
@@ -102,7 +102,7 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
   if (server.cluster.group != nullptr) return change_slots_of_member(server, changes);
   ShardSet changed(server.shards);
   std::bitset<kSlots> changed_slots;
-  bool loses = false, group_loses = false, drops = false, moves = false;
+  bool loses = false, replica_set_loses = false, drops = false, moves = false;
   for (const SlotChange& change : changes) {
     const SlotState before = server.cluster.slots.state(change.slot);
     server.cluster.slots.set(change.slot, change.state);
@@ -115,13 +115,14 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
     loses |= is_owned(before) && !is_owned(change.state);
     drops |= change.drops_keys;
     moves |= before != change.state && change.state != SlotState::kElsewhere;
-    group_loses |= before != change.state && change.state == SlotState::kElsewhere;
-    if (is_of_group(before) != is_of_group(change.state)) reset(server.cluster.use[change.slot]);
+    replica_set_loses |= before != change.state && change.state == SlotState::kElsewhere;
+    if (is_of_replica_set(before) != is_of_replica_set(change.state))
+      reset(server.cluster.use[change.slot]);
     settle_keys(server, change, before, effects);
   }
   if (loses) count_lease_loss(server);
   if (moves) server.stores.note_moving_slots();
-  if (group_loses) end_shard_channels(server);
+  if (replica_set_loses) end_shard_channels(server);
   const int64_t until_us = monotonic_clock_us() + kFirstSliceUs;
   for (size_t i = 0; i < server.shards.size(); i++) {
     if (!changed.has(i)) continue;

@@ -27,8 +27,8 @@ Statement own_statement(const BusContext& bus) {
   return statement;
 }
 
-// The masters to which the table gives slots that this group has granted. A target that cannot be
-// asked is taken at its word.
+// The masters to which the table gives slots that this replica set has granted. A target that
+// cannot be asked is taken at its word.
 std::set<const Node*> takers_of_given_slots(BusContext& bus) {
   std::set<const Node*> takers;
   record_loss(bus, slots_where(bus.ownership.record.given, [&](uint16_t slot) {
@@ -40,15 +40,15 @@ std::set<const Node*> takers_of_given_slots(BusContext& bus) {
   return takers;
 }
 
-// The masters of the groups from which slots have arrived. Those slots are settled whose source no
-// longer exists, or cannot be asked.
+// The masters of the replica sets from which slots have arrived. Those slots are settled whose
+// source no longer exists, or cannot be asked.
 std::set<const Node*> sources_of_arrived_slots(BusContext& bus) {
   std::set<const Node*> sources;
   SlotSet settled;
-  for (const auto& [group, slots] : bus.ownership.record.arrived) {
+  for (const auto& [replica_set, slots] : bus.ownership.record.arrived) {
     bool may_be_asked = false;
     for (const auto& node : bus.members.others()) {
-      if (node->head().group != group) continue;
+      if (node->head().replica_set != replica_set) continue;
       may_be_asked |= node->keeps_records() || node->make == Node::Make::kUnknown;
       if (node->is_master() && node->keeps_records()) sources.insert(node.get());
     }
@@ -58,8 +58,9 @@ std::set<const Node*> sources_of_arrived_slots(BusContext& bus) {
   return sources;
 }
 
-// Only an operator can make two groups hold one slot. Then the higher epoch wins, as in Redis. A
-// group with backups gets a new epoch at each start, so between two of these the later gain wins.
+// Only an operator can make two replica sets hold one slot. Then the higher epoch wins, as in
+// Redis. A replica set with backups gets a new epoch at each start, so between two of these the
+// later gain wins.
 bool outranks(const BusContext& bus, const Node& rival, const Statement& statement) {
   if (bus.copy.is_outdated) return true;
   const bool compares_gains = bus.copy.is_ruled && statement.gained_ms != 0;
@@ -102,11 +103,11 @@ void Inquiries::take(BusContext& bus, Node& sender, const Inquiry& inquiry) {
 
 void Inquiries::take_statement(BusContext& bus, Node& sender, const Statement& statement) const {
   OwnershipState& state = bus.ownership;
-  if (sender.group == bus.myself().group) return;
+  if (sender.replica_set == bus.myself().replica_set) return;
   SlotSet yielded = state.record.given | slots_in(state.record.migrating);
   if (outranks(bus, sender, statement)) yielded |= state.record.held;
   // A source without backups may have lost its record of the grant.
-  if (const auto arrived = state.record.arrived.find(sender.group);
+  if (const auto arrived = state.record.arrived.find(sender.replica_set);
       arrived != state.record.arrived.end()) {
     yielded &= ~arrived->second;
     settle_slots(bus, arrived->second & ~statement.given & ~statement.held);

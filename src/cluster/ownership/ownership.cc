@@ -1,18 +1,19 @@
 #include "cluster/ownership/ownership.h"
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/ownership/slot_changes.h"
 
 namespace cobnut::cluster {
 namespace {
 
-// The latest master of another group. Redis 7.0 has no ids of groups, so there it is a node's id.
-Node* master_of_group(const BusContext& bus, const NodeId& group) {
+// The latest master of another replica set. Redis 7.0 has no ids of replica sets, so there it is a
+// node's id.
+Node* master_of_replica_set(const BusContext& bus, const NodeId& replica_set) {
   Node* best = nullptr;
   for (const auto& node : bus.members.others()) {
-    const bool is_member =
-        node->head().group == group || (node->id == group && node->make == Node::Make::kOther);
+    const bool is_member = node->head().replica_set == replica_set ||
+                           (node->id == replica_set && node->make == Node::Make::kOther);
     Node* const master = node->master != nullptr ? node->master : node.get();
     if (!is_member || master == &bus.myself()) continue;
     if (best == nullptr || master->config_epoch > best->config_epoch) best = master;
@@ -30,10 +31,11 @@ void reopen_import(BusContext& bus, uint16_t slot, Node& source) {
   bus.slots.set_open(slot, {&source, true});
 }
 
-// Opens the slots in the table, and takes them out of `recorded`. Those of an unknown group stay.
+// Opens the slots in the table, and takes them out of `recorded`. Those of an unknown replica set
+// stay.
 void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
   std::erase_if(recorded, [&](const auto& entry) {
-    Node* const peer = master_of_group(bus, entry.first);
+    Node* const peer = master_of_replica_set(bus, entry.first);
     if (peer == nullptr) return false;
     for_each_slot(entry.second, [&](uint16_t slot) {
       if (is_importing && !bus.ownership.record.held[slot]) reopen_import(bus, slot, *peer);
@@ -123,7 +125,7 @@ void Ownership::advance(BusContext& bus) {
 void Ownership::read_record(BusContext& bus, Origin origin) {
   is_master_ = true;
   const CopyInfo& info = bus.replication.copy;
-  if (info.slots == nullptr || info.slots->group != bus.myself().group) return;
+  if (info.slots == nullptr || info.slots->replica_set != bus.myself().replica_set) return;
   SlotRecord& record = bus.ownership.record = *info.slots;
   bus.ownership.version++;
   is_current_ = origin != Origin::kSnapshot &&
@@ -133,8 +135,8 @@ void Ownership::read_record(BusContext& bus, Origin origin) {
   if (origin != Origin::kPromotion && !bus.copy.is_ruled) return;
   bus.ownership.unknown_targets = record.migrating;
   bus.ownership.unknown_sources = record.importing;
-  for (const auto& [group, slots] : record.migrating) {
-    if (master_of_group(bus, group) != nullptr) continue;
+  for (const auto& [replica_set, slots] : record.migrating) {
+    if (master_of_replica_set(bus, replica_set) != nullptr) continue;
     bus.warn(
         "Slots " + ranges_text(slots) + " were migrating to a shard that this node does not " +
         "know. They are not served until that shard is reachable, or until CLUSTER SETSLOT STABLE");
@@ -159,7 +161,7 @@ void Ownership::follow_open_slots(BusContext& bus) {
   if (unknown != state.unknown_targets.size()) state.version++;
   SlotsByPeer migrating = state.unknown_targets, importing = state.unknown_sources;
   for (const auto& [slot, open] : bus.slots.open_slots())
-    (open.is_importing ? importing : migrating)[open.other->head().group].set(slot);
+    (open.is_importing ? importing : migrating)[open.other->head().replica_set].set(slot);
   if (migrating == state.record.migrating && importing == state.record.importing) return;
   state.record.migrating = std::move(migrating);
   state.record.importing = std::move(importing);
@@ -190,12 +192,13 @@ void Ownership::take_wanted_epoch(BusContext& bus) {
   bus.changed();
 }
 
-// Each term and each new group writes it anew, so that read_record() can tell that it is current.
+// Each term and each new replica set writes it anew, so that read_record() can tell that it is
+// current.
 void Ownership::write_record(BusContext& bus) {
   OwnershipState& state = bus.ownership;
   SlotRecord& record = state.record;
   const uint64_t term = std::max(record.term, bus.copy.term);
-  const bool is_outdated = record.term != term || record.group != bus.myself().group;
+  const bool is_outdated = record.term != term || record.replica_set != bus.myself().replica_set;
   const bool begins_term = bus.actions->roster && bus.actions->roster->is_first;
   if (!std::exchange(state.needs_write, false) && !(is_outdated && !record.is_empty()) &&
       !(begins_term && state.writes > 0))
@@ -203,7 +206,7 @@ void Ownership::write_record(BusContext& bus) {
   ASSERT((record.held & (record.given | record.gone)).none());                       // I37
   ASSERT(!claims_disowned_slot(bus) || !bus.settings.keeps(Safeguard::kHeldSlots));  // I37
   record.term = term;
-  record.group = bus.myself().group;
+  record.replica_set = bus.myself().replica_set;
   bus.actions->slot_record = {std::make_shared<const SlotRecord>(record), ++state.writes};
   tick_fast(bus);
   bus.tick_at(bus.now_ms + 1);  // a tick tells when the write is acknowledged

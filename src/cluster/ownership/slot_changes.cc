@@ -1,6 +1,6 @@
 #include "cluster/ownership/slot_changes.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -16,8 +16,8 @@ void hold(BusContext& bus, const SlotSet& slots) {
 
 }  // namespace
 
-// A group without backups records only the slots that have migrated. Its others go by epochs alone,
-// as in Redis.
+// A replica set without backups records only the slots that have migrated. Its others go by epochs
+// alone, as in Redis.
 void record_gain(BusContext& bus, const SlotSet& slots) {
   SlotRecord& record = bus.ownership.record;
   if (has_backup_option(bus)) return hold(bus, slots);
@@ -54,11 +54,12 @@ void give_slots(BusContext& bus, const SlotSet& slots) {
   bus.ownership.changed();
 }
 
-void take_slots(BusContext& bus, const SlotSet& slots, const std::optional<NodeId>& source_group) {
+void take_slots(BusContext& bus, const SlotSet& slots,
+                const std::optional<NodeId>& source_replica_set) {
   SlotRecord& record = bus.ownership.record;
   const SlotSet fresh = slots & ~record.held;
   hold(bus, fresh);
-  if (source_group && fresh.any()) record.arrived[*source_group] |= fresh;
+  if (source_replica_set && fresh.any()) record.arrived[*source_replica_set] |= fresh;
   claim_held_slots(bus);
   bus.announces = true;
 }
@@ -89,7 +90,7 @@ void claim_held_slots(BusContext& bus) {
 // Redis and Valkey go by epochs alone. A Cobnut node without a SlotRecord cannot confirm its claim,
 // so it wins only a slot that an operator migrates.
 bool defends(const BusContext& bus, uint16_t slot, const Node& claimer) {
-  if (!bus.ownership.record.held[slot] || claimer.group == bus.myself().group ||
+  if (!bus.ownership.record.held[slot] || claimer.replica_set == bus.myself().replica_set ||
       claimer.make == Node::Make::kOther || !bus.settings.keeps(Safeguard::kHeldSlots))
     return false;
   return !claimer.predates_records() || !bus.slots.is_migrating(slot);

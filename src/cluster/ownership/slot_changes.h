@@ -16,8 +16,9 @@ void forget_slots(BusContext& bus);
 // -- the steps of an atomic slot migration
 // The source neither claims nor serves the slots from now on.
 void give_slots(BusContext& bus, const SlotSet& slots);
-// The target takes them from `source_group`. Without one, no source will ask for them again.
-void take_slots(BusContext& bus, const SlotSet& slots, const std::optional<NodeId>& source_group);
+// The target takes them from `source_replica_set`. Without one, no source will ask for them again.
+void take_slots(BusContext& bus, const SlotSet& slots,
+                const std::optional<NodeId>& source_replica_set);
 // Their source will never grant them again, so they may move on.
 void settle_slots(BusContext& bus, const SlotSet& slots);
 

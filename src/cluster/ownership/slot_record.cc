@@ -57,8 +57,8 @@ void remove_slots(SlotsByPeer& by_peer, const SlotSet& slots) {
 }
 
 std::string write_slot_record(const SlotRecord& record) {
-  std::string text =
-      record.group.text() + " " + std::to_string(record.term) + " " + to_text(record.gained_ms);
+  std::string text = record.replica_set.text() + " " + std::to_string(record.term) + " " +
+                     to_text(record.gained_ms);
   for (const auto& [name, member] : kPlainSets) {
     if ((record.*member).any())
       text += " " + std::string(name) + "=" + ranges_text(record.*member, ',');
@@ -71,11 +71,11 @@ std::string write_slot_record(const SlotRecord& record) {
 }
 
 std::optional<SlotRecord> read_slot_record(Bytes text) {
-  const Bytes group = cut_field(&text, ' ');
+  const Bytes replica_set = cut_field(&text, ' ');
   const std::optional<uint64_t> term = parse_uint(cut_field(&text, ' '));
   const std::optional<int64_t> gained_ms = parse_int(cut_field(&text, ' '));
-  if (!is_node_id(group) || !term || !gained_ms) return std::nullopt;
-  SlotRecord record = {.group = NodeId(group), .term = *term, .gained_ms = *gained_ms};
+  if (!is_node_id(replica_set) || !term || !gained_ms) return std::nullopt;
+  SlotRecord record = {.replica_set = NodeId(replica_set), .term = *term, .gained_ms = *gained_ms};
   while (!text.empty())
     if (!read_slot_set(cut_field(&text, ' '), record)) return std::nullopt;
   const bool overlaps =

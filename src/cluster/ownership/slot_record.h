@@ -23,7 +23,7 @@ struct SlotRecord {
   static constexpr Bytes kRecordName = "slots";
   static constexpr size_t kPeersMax = 1024;  // the parser's limit for each SlotsByPeer
 
-  NodeId group;
+  NodeId replica_set;
   uint64_t term = 0;      // the roster epoch of the master that wrote it; 0: it had no roster
   int64_t gained_ms = 0;  // Unix time at which the group last got a slot
 

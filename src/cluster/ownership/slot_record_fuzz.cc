@@ -30,7 +30,7 @@ void fuzz(Bytes input) {
   read_record_twice(input);
   read_inquiry_twice(input);
   FuzzChoices choices(input);
-  SlotRecord record = {.group = NodeId(choices.id()), .term = choices.below(1000)};
+  SlotRecord record = {.replica_set = NodeId(choices.id()), .term = choices.below(1000)};
   record.held = some_slots(choices);
   record.gone = some_slots(choices) & ~record.held;
   if (record.held.any()) record.arrived[NodeId(choices.id())] = record.held;

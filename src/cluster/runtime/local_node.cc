@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "cluster/key_migration/slot_control.h"
-#include "cluster/runtime/group_data.h"
+#include "cluster/runtime/replica_set_data.h"
 #include "cluster/slot_migration/migration_record.h"
 #include "server_state/server.h"
 
@@ -121,7 +121,8 @@ void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
                                                         : Succession::kSome);
     server_.replication.replication->lead();
   }
-  if (role && (role->drops_keys || role->changes_group)) drop_group_data(server_, effects);
+  if (role && (role->drops_keys || role->changes_replica_set))
+    drop_replica_set_data(server_, effects);
 }
 
 // The slots change while this server is a master: after it leads, and before it follows.
@@ -136,8 +137,8 @@ void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   if (!role) return;
   if (!role->is_master)
     replication.follow_node(role->master_id, role->master_ip, role->master_port);
-  // A partial resync with the former group would not bring back what was dropped.
-  if (role->changes_group) replication.forget_history();
+  // A partial resync with the former replica set would not bring back what was dropped.
+  if (role->changes_replica_set) replication.forget_history();
   server_.stores.resume_waiting();  // writes that wait for a drain are redirected now
 }
 

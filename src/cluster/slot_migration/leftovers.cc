@@ -31,8 +31,8 @@ void Leftovers::finish(const MigrationRecord& taken) const {
   if (is_held && stays) return;
   host_.write(host_.role_epoch(), [&] {
     if (!is_held)
-      host_.administer(
-          {admin_request::MigrateSlots::Step::kTake, ranges_of(taken.slots), taken.peer_group});
+      host_.administer({admin_request::MigrateSlots::Step::kTake, ranges_of(taken.slots),
+                        taken.peer_replica_set});
     if (!stays) host_.erase(taken);
   });
 }

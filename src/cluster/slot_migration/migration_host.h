@@ -119,7 +119,7 @@ class MigrationHost {
 
   // Data can outlast a membership. A record of another group counts for nothing.
   bool is_own(const MigrationRecord& record) const {
-    return record.group.empty() || record.group == view()->myself().group_id;
+    return record.replica_set.empty() || record.replica_set == view()->myself().group_id;
   }
   std::vector<MigrationRecord> records() const {
     std::vector<MigrationRecord> own = all_records();

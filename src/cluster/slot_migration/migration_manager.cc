@@ -52,7 +52,8 @@ Status check_ranges(const ClusterView& view, const std::vector<SlotRange>& range
 }
 
 // A source that resumes has stopped claiming its slots, so the table may show them with any node.
-// It gets no verdict while a group other than its own claims one of them. It then asks that group.
+// It gets no verdict while a replica set other than its own claims one of them. It then asks that
+// replica set.
 Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& ranges,
                      const NodeView& source) {
   const SlotSet claimed = slots_where(slots_in(ranges) & ~view.unclaimed, [&](uint16_t slot) {
@@ -113,7 +114,7 @@ Result<std::vector<MigrationRecord>> MigrationManager::admit_exports(
   std::vector<MigrationStatus::Entry> entries;
   for (const ExportRequest& request : requests) {
     records.push_back({names[records.size()], MigrationRecord::Kind::kGiven, request.target,
-                       group_of(*view->find(request.target)), slots_in(request.ranges)});
+                       replica_set_of(*view->find(request.target)), slots_in(request.ranges)});
     entries.push_back(entry_of(records.back(), false));
   }
   RETURN_IF_ERROR(context_.status.add(entries));
@@ -124,7 +125,7 @@ MigrationRecord MigrationManager::record_of(const ImportRequest& request) const 
   const std::shared_ptr<const ClusterView> view = context_.host.view();
   const NodeView* const source = view->find(request.source);
   return {request.name, MigrationRecord::Kind::kArriving, request.source,
-          source != nullptr ? group_of(*source) : request.source, slots_in(request.ranges)};
+          source != nullptr ? replica_set_of(*source) : request.source, slots_in(request.ranges)};
 }
 
 Status MigrationManager::check(const ImportRequest& request) const {
@@ -214,23 +215,24 @@ int64_t MigrationManager::step(int64_t now_ms) {
   return std::min(now_ms + wait_ms, records_due_ms_);
 }
 
-// A replaced master that keeps some slots goes on under a new id of its group, and its records with
-// it. Any other record of another group is from an earlier membership.
+// A replaced master that keeps some slots goes on under a new id of its replica set, and its
+// records with it. Any other record of another replica set is from an earlier membership.
 void MigrationManager::check_foreign_records() {
   MigrationHost& host = context_.host;
   const uint64_t role_epoch = host.role_epoch();
   const std::shared_ptr<const ClusterView> view = host.view();
   for (const MigrationRecord& record : host.all_records()) {
     if (host.is_own(record)) continue;
-    const bool stays = led_ == std::pair(role_epoch, record.group) && !view->myself().slots.empty();
+    const bool stays =
+        led_ == std::pair(role_epoch, record.replica_set) && !view->myself().slots.empty();
     const auto settle = [&] { stays ? static_cast<void>(host.store(record)) : host.erase(record); };
     if (!host.write(role_epoch, settle)) return;
   }
   led_ = {role_epoch, view->myself().group_id};
 }
 
-// This is where a new or restarted master finds the migrations of its group. True: more is due
-// soon.
+// This is where a new or restarted master finds the migrations of its replica set. True: more is
+// due soon.
 bool MigrationManager::check_records() {
   const MigrationHost& host = context_.host;
   if (host.leads(host.role_epoch())) check_foreign_records();

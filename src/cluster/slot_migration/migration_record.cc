@@ -14,7 +14,7 @@ constexpr std::array<Bytes, 4> kKindNames = {"given", "arriving", "taken", "drop
 
 std::string value_of(const MigrationRecord& record) {
   return std::string(kKindNames[static_cast<size_t>(record.kind)]) + " " + record.peer + " " +
-         record.peer_group + " " + ranges_text(record.slots);
+         record.peer_replica_set + " " + ranges_text(record.slots);
 }
 
 std::optional<MigrationRecord> read_migration_record(Bytes full_name, Bytes value) {
@@ -25,8 +25,8 @@ std::optional<MigrationRecord> read_migration_record(Bytes full_name, Bytes valu
   record.name = full_name.substr(MigrationRecord::kPrefix.size());
   record.kind = static_cast<MigrationRecord::Kind>(kind - kKindNames.begin());
   record.peer = cut_field(&value, ' ');
-  record.peer_group = cut_field(&value, ' ');
-  if (!is_node_id(record.name) || !is_node_id(record.peer) || !is_node_id(record.peer_group))
+  record.peer_replica_set = cut_field(&value, ' ');
+  if (!is_node_id(record.name) || !is_node_id(record.peer) || !is_node_id(record.peer_replica_set))
     return std::nullopt;
   const std::optional<SlotSet> slots = read_ranges(value);
   if (!slots) return std::nullopt;

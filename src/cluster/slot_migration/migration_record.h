@@ -21,13 +21,13 @@ struct MigrationRecord {
     kTaken,     // at the target: they are, and the source has granted the slots
     kDropped,   // the keys are to be dropped: the target refuses, or the source has lost the slots
   };
-  static constexpr Bytes kPrefix = "move:", kGroupPrefix = "move-of:";
+  static constexpr Bytes kPrefix = "move:", kReplicaSetPrefix = "move-of:";
 
   std::string name;
   Kind kind = Kind::kArriving;
-  std::string peer, peer_group;
+  std::string peer, peer_replica_set;
   SlotSet slots;
-  std::string group = {};  // the group that stored this record; empty if unknown
+  std::string replica_set = {};  // the group that stored this record; empty if unknown
 
   bool operator==(const MigrationRecord&) const = default;
 };

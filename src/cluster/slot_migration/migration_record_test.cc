@@ -6,9 +6,11 @@ namespace cobnut::cluster {
 namespace {
 
 TEST_CASE("the record of a migration is a line, and only such a line is read") {
-  const std::string name(40, 'a'), peer(40, 'b'), group(40, 'c'), ids = peer + " " + group;
+  const std::string name(40, 'a'), peer(40, 'b'), replica_set(40, 'c'),
+      ids = peer + " " + replica_set;
   const SlotRange ranges[] = {{16383, 16383}, {0, 9}, {10, 99}};
-  const MigrationRecord record{name, MigrationRecord::Kind::kGiven, peer, group, slots_in(ranges)};
+  const MigrationRecord record{name, MigrationRecord::Kind::kGiven, peer, replica_set,
+                               slots_in(ranges)};
   CHECK(value_of(record) == "given " + ids + " 0-99 16383-16383");
   CHECK((read_migration_record("move:" + name, value_of(record)) == record));
   CHECK(!read_migration_record("roster", value_of(record)));

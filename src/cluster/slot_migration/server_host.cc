@@ -54,16 +54,18 @@ bool ServerHost::leads(uint64_t role_epoch) const {
          server_.replication.role_epoch.load() == role_epoch;
 }
 
-// By the roster and the record of slots. Empty: there is neither, or one is of this node's group.
-std::string ServerHost::group_of_data() const {
+// By the roster and the record of slots. Empty: there is neither, or one is of this node's replica
+// set.
+std::string ServerHost::replica_set_of_data() const {
   const GroupRecords& records = server_.group_records;
-  std::vector<std::string> groups;
+  std::vector<std::string> replica_sets;
   if (const std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName)))
-    groups.push_back(roster->group.text());
+    replica_sets.push_back(roster->replica_set.text());
   if (const auto slots = read_slot_record(records.get(SlotRecord::kRecordName)))
-    groups.push_back(slots->group.text());
-  const bool is_own = groups.empty() || std::ranges::count(groups, view()->myself().group_id) > 0;
-  return is_own ? std::string() : groups.front();
+    replica_sets.push_back(slots->replica_set.text());
+  const bool is_own =
+      replica_sets.empty() || std::ranges::count(replica_sets, view()->myself().group_id) > 0;
+  return is_own ? std::string() : replica_sets.front();
 }
 
 std::vector<MigrationRecord> ServerHost::all_records() const {
@@ -71,9 +73,9 @@ std::vector<MigrationRecord> ServerHost::all_records() const {
   for (const auto& [name, value] : server_.group_records.all(MigrationRecord::kPrefix)) {
     std::optional<MigrationRecord> record = read_migration_record(name, value);
     if (!record) continue;
-    record->group =
-        server_.group_records.get(std::string(MigrationRecord::kGroupPrefix) + record->name);
-    if (record->group.empty()) record->group = group_of_data();
+    record->replica_set =
+        server_.group_records.get(std::string(MigrationRecord::kReplicaSetPrefix) + record->name);
+    if (record->replica_set.empty()) record->replica_set = replica_set_of_data();
     found.push_back(std::move(*record));
   }
   return found;
@@ -82,7 +84,7 @@ std::vector<MigrationRecord> ServerHost::all_records() const {
 SlotRecord ServerHost::slot_record() const {
   std::optional<SlotRecord> record =
       read_slot_record(server_.group_records.get(SlotRecord::kRecordName));
-  const bool is_ours = record && record->group.bytes() == view()->myself().group_id;
+  const bool is_ours = record && record->replica_set.bytes() == view()->myself().group_id;
   return is_ours ? std::move(*record) : SlotRecord();
 }
 
@@ -137,16 +139,16 @@ bool ServerHost::write_to(std::span<Shard* const> shards, uint64_t role_epoch, c
 
 bool ServerHost::store(const MigrationRecord& record) {
   GroupRecords& records = server_.group_records;
-  const std::string of_group = std::string(MigrationRecord::kGroupPrefix) + record.name;
-  if (!records.set(effects_, of_group, view()->myself().group_id)) return false;
+  const std::string of_replica_set = std::string(MigrationRecord::kReplicaSetPrefix) + record.name;
+  if (!records.set(effects_, of_replica_set, view()->myself().group_id)) return false;
   if (records.set(effects_, std::string(MigrationRecord::kPrefix) + record.name, value_of(record)))
     return true;
-  records.set(effects_, of_group, {});
+  records.set(effects_, of_replica_set, {});
   return false;
 }
 
 void ServerHost::erase(const MigrationRecord& record) {
-  for (const Bytes prefix : {MigrationRecord::kPrefix, MigrationRecord::kGroupPrefix})
+  for (const Bytes prefix : {MigrationRecord::kPrefix, MigrationRecord::kReplicaSetPrefix})
     server_.group_records.set(effects_, std::string(prefix) + record.name, {});
 }
 

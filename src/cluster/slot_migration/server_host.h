@@ -66,7 +66,7 @@ class ServerHost final : public MigrationHost {
   std::unique_ptr<KeyReceiver> receive_keys(const SlotSet& slots) override;
 
  private:
-  std::string group_of_data() const;
+  std::string replica_set_of_data() const;
   void with_shards(std::span<Shard* const> shards, const Job& job);
   bool write_to(std::span<Shard* const> shards, uint64_t role_epoch, const Job& job);
 

@@ -59,7 +59,7 @@ int64_t SlotExport::step(int64_t now_ms) {
 void SlotExport::connect(const NodeView& target, int64_t now_ms) {
   link_ = host_.connect(target);
   linked_to_ = target.id;
-  linked_group_ = group_of(target);
+  linked_replica_set_ = replica_set_of(target);
   connected_ms_ = now_ms;
   granted_ms_ = 0;
   refusal_.clear();
@@ -108,7 +108,8 @@ void SlotExport::read(int64_t now_ms) {
 // Another node may have taken the target's address. It must neither take nor refuse the slots.
 void SlotExport::take_capability(Bytes arg) {
   is_cobnut_ |= arg == "cobnut";
-  if (arg.starts_with(kGroupCapability) && arg.substr(kGroupCapability.size()) != linked_group_)
+  if (arg.starts_with(kReplicaSetCapability) &&
+      arg.substr(kReplicaSetCapability.size()) != linked_replica_set_)
     refusal_ = "A node of another group answers at the address of the target";
 }
 
@@ -252,8 +253,8 @@ bool SlotExport::store(MigrationRecord::Kind kind) {
   return true;
 }
 
-// The group stops claiming the slots before it grants them. This master cannot know how far the
-// records of its predecessor have come, so it writes them again.
+// The replica set stops claiming the slots before it grants them. This master cannot know how far
+// the records of its predecessor have come, so it writes them again.
 bool SlotExport::disown() {
   if (!is_disowned_ && (position_ || store(MigrationRecord::Kind::kGiven))) {
     is_disowned_ = host_.write(role_epoch_, [this] {

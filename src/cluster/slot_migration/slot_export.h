@@ -74,7 +74,7 @@ class SlotExport final : public SlotMigration {
   std::optional<uint64_t> position_;  // after the newest record that this master has written
 
   std::unique_ptr<MigrationLink> link_;
-  std::string linked_to_, linked_group_;  // the ids of a node and of its group
+  std::string linked_to_, linked_replica_set_;  // the ids of a node and of its group
   int replies_awaited_ = 0;
   std::string refusal_;  // the target's error, which makes the link useless
   int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;  // 0: never

@@ -37,7 +37,7 @@ SlotImport::SlotImport(MigrationContext& context, MigrationRecord record, bool r
 }
 
 void SlotImport::introduce() {
-  link_->say("CAPA", std::string(kGroupCapability) + group_of(host_.view()->myself()));
+  link_->say("CAPA", std::string(kReplicaSetCapability) + replica_set_of(host_.view()->myself()));
   link_->say("CAPA", "cobnut");
 }
 
@@ -270,7 +270,7 @@ int64_t SlotImport::claim() {
     is_late = !is_cobnut_ && owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots;
     if (is_late) return;
     host_.administer(
-        {ImportStep::kTake, ranges_of(record_.slots), is_cobnut_ ? record_.peer_group : ""});
+        {ImportStep::kTake, ranges_of(record_.slots), is_cobnut_ ? record_.peer_replica_set : ""});
     if (!is_cobnut_ || !has_older_replica(*host_.view())) host_.erase(record_);
   };
   if (!has_claimed_ && !host_.write(role_epoch_, take)) return kSoon;

@@ -9,12 +9,12 @@ SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id) {
   return node == nullptr ? SlotSet() : slots & slots_in(node->slots);
 }
 
-// A replaced master may still show as a master, so the highest epoch of the group counts. A group
-// without backups may have taken a new id, and then only the node's own id finds it.
+// A replaced master may still show as a master, so the highest epoch of the replica set counts. A
+// replica set without backups may have taken a new id, and then only the node's own id finds it.
 const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record) {
   const NodeView* best = nullptr;
   for (const NodeView& node : view.nodes) {
-    if (!node.has(node_flag::kMaster) || group_of(node) != record.peer_group) continue;
+    if (!node.has(node_flag::kMaster) || replica_set_of(node) != record.peer_replica_set) continue;
     if (best == nullptr || node.config_epoch > best->config_epoch) best = &node;
   }
   const NodeView* const peer = view.find(record.peer);
@@ -27,7 +27,7 @@ bool has_older_replica(const ClusterView& view) {
   });
 }
 
-std::string group_of(const NodeView& node) {
+std::string replica_set_of(const NodeView& node) {
   return node.group_id.empty() ? node.id : node.group_id;
 }
 

@@ -11,7 +11,7 @@
 namespace cobnut::cluster {
 
 // A target says CAPA with this and the id of its group.
-constexpr Bytes kGroupCapability = "group:";
+constexpr Bytes kReplicaSetCapability = "group:";
 // A source says CAPA with this if it wants to hear STORED.
 constexpr Bytes kProgressCapability = "progress";
 
@@ -33,7 +33,7 @@ SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id);
 const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record);
 // Whether a replica of this node may be of a version that knows only the records of migrations.
 bool has_older_replica(const ClusterView& view);
-std::string group_of(const NodeView& node);
+std::string replica_set_of(const NodeView& node);
 
 class SlotMigration {
  public:

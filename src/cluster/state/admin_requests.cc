@@ -172,7 +172,7 @@ struct AdminExecutor {
     if (myself.is_master()) return done();
     bus.note("This node leaves master " + myself.master->label() + ", and is now an empty master");
     become_empty_master();
-    myself.group = NodeId(bus.random_id());
+    myself.replica_set = NodeId(bus.random_id());
     bus.announces = true;
     return done();
   }
@@ -214,7 +214,7 @@ struct AdminExecutor {
       bus.witnessed.clear();
       bus.members.rename(myself, bus.random_id());
     }
-    if (reset.is_hard || was_replica) myself.group = NodeId(bus.random_id());
+    if (reset.is_hard || was_replica) myself.replica_set = NodeId(bus.random_id());
     bus.note("This node has left its cluster. Its id is " + myself.id.text());
     return done();
   }

@@ -1,8 +1,8 @@
 #include "cluster/state/balance.h"
 
 #include "base/numbers.h"
-#include "cluster/state/groups.h"
 #include "cluster/state/joining.h"
+#include "cluster/state/replica_sets.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -54,11 +54,11 @@ SlotTransfer gift_of_richest(const Node& myself, const std::vector<const Node*>&
   return {poorest, std::max<int64_t>(std::min(above, below), 1)};
 }
 
-// Slots would move twice if they were shared out just before such a group may take some.
-bool has_syncing_group(const BusContext& bus) {
+// Slots would move twice if they were shared out just before such a replica set may take some.
+bool has_syncing_replica_set(const BusContext& bus) {
   return needs_backed_takers(bus) &&
-         std::ranges::any_of(balancing_groups(bus), [&](const GroupCount& group) {
-           return group.copies > bus.settings.backup_count && !is_backed(bus, group);
+         std::ranges::any_of(balancing_replica_sets(bus), [&](const ReplicaSet& set) {
+           return set.copies > bus.settings.backup_count && !is_backed(bus, set);
          });
 }
 
@@ -66,7 +66,7 @@ bool has_syncing_group(const BusContext& bus) {
 SlotTransfer next_gift(const BusContext& bus, const Node* leaver) {
   const Node& myself = bus.myself();
   if (leaver != nullptr ? leaver != &myself
-                        : bus.slots.assigned() < kSlots || has_syncing_group(bus))
+                        : bus.slots.assigned() < kSlots || has_syncing_replica_set(bus))
     return {};
   std::vector<const Node*> takers = takers_of_slots(bus);
   std::erase(takers, leaver);
@@ -104,23 +104,24 @@ void begin_gift(BusContext& bus, const SlotTransfer& slot_export) {
 // Keys without a backup lose nothing at another master without one. That is only for a master that
 // has to get rid of them.
 std::vector<const Node*> takers_of_slots(const BusContext& bus) {
-  std::vector<GroupCount> groups = staying_groups(bus);
-  const auto balances = [](const GroupCount& group) {
-    return group.master->shows(scaling_flag::kBalances);
+  std::vector<ReplicaSet> sets = staying_replica_sets(bus);
+  const auto balances = [](const ReplicaSet& set) {
+    return set.master->shows(scaling_flag::kBalances);
   };
-  const bool has_balancers = std::ranges::any_of(groups, balances);
-  std::erase_if(groups, [&](const GroupCount& group) {
-    const Node& master = *group.master;
-    return has_balancers ? !balances(group)
+  const bool has_balancers = std::ranges::any_of(sets, balances);
+  std::erase_if(sets, [&](const ReplicaSet& set) {
+    const Node& master = *set.master;
+    return has_balancers ? !balances(set)
                          : master.make != Node::Make::kCobnut || !master.has_slots();
   });
   const Node& myself = bus.myself();
   std::vector<const Node*> backed, voters;
-  for (const GroupCount& group : groups) {
-    if (!needs_backed_takers(bus) || is_backed(bus, group)) backed.push_back(group.master);
-    if (group.master->has_slots()) voters.push_back(group.master);
+  for (const ReplicaSet& set : sets) {
+    if (!needs_backed_takers(bus) || is_backed(bus, set)) backed.push_back(set.master);
+    if (set.master->has_slots()) voters.push_back(set.master);
   }
-  const bool must_give = myself.shows(scaling_flag::kLeaves) || group_to_dissolve(bus) == &myself;
+  const bool must_give =
+      myself.shows(scaling_flag::kLeaves) || replica_set_to_dissolve(bus) == &myself;
   return backed.empty() && must_give && !myself.shows(scaling_flag::kBacked) ? voters : backed;
 }
 
@@ -131,12 +132,12 @@ bool Balance::is_moving(const BusContext& bus) const {
          !bus.slots.open_slots().empty() || record.given.any() || !record.arrived.empty();
 }
 
-// A group that lacks a backup gets some time to find one.
+// A replica set that lacks a backup gets some time to find one.
 const Node* Balance::emptying_master(const BusContext& bus) {
   if (const Node* const leaver = first_leaver(bus)) return leaver;
-  const Node* const master = group_to_dissolve(bus);
+  const Node* const master = replica_set_to_dissolve(bus);
   if (master == nullptr || !bus.members.failing().empty()) whole_ms_ = bus.now_ms;
-  return bus.since(whole_ms_) >= kRegroupMs ? master : nullptr;
+  return bus.since(whole_ms_) >= kRefillMs ? master : nullptr;
 }
 
 void Balance::review_migration(BusContext& bus) {

@@ -1,5 +1,5 @@
 // Decides when this master gives slots away, and to whom: because it has the most, because it
-// leaves, or because its group cannot get its backups. The bus thread.
+// leaves, or because its replica set cannot get its backups. The bus thread.
 //
 // Each master works out the same next migration from its table, and only the giver acts. A node
 // shows in its header that it takes part in a migration, and then no other migration begins.
@@ -27,7 +27,7 @@ class Balance {
   int64_t began_ms_ = kNever;  // when this rule began a migration; kNever: it is over
   uint16_t slots_before_ = 0;
   int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after migrations that have failed
-  int64_t whole_ms_ = kNever;                   // when no group last had to be dissolved
+  int64_t whole_ms_ = kNever;                   // when no replica set last had to be dissolved
   bool waits_for_failing_node_ = false;
 };
 

@@ -24,16 +24,18 @@
 
 namespace cobnut::cluster {
 
-// What a master knows about the slots of its group, beyond the table. A replica has none of it.
+// What a master knows about the slots of its replica set, beyond the table. A replica has none of
+// it.
 struct OwnershipState {
   SlotRecord record;         // the newest; the data get it at the end of the step
   uint64_t version = 0;      // rises with each change of `record`
   bool needs_write = false;  // also if it has not changed: then the write proves that it leads
   uint64_t writes = 0;       // the number of the last action::WriteSlots
 
-  std::set<NodeId> rivals;   // masters of other groups whose claims would take held slots
+  std::set<NodeId> rivals;   // masters of other replica sets whose claims would take held slots
   bool wants_epoch = false;  // this master takes a new epoch, once it has proved that it leads
-  // Open slots of the record whose other group is not in the table. They are not served meanwhile.
+  // Open slots of the record whose other replica set is not in the table. They are not served
+  // meanwhile.
   SlotsByPeer unknown_targets, unknown_sources;
 
   void changed() {
@@ -59,7 +61,7 @@ struct BusContext {
   CopyState copy;
   OwnershipState ownership;
   FailoverState failover;
-  std::map<NodeId, WitnessedGroup> witnessed;  // by the ids of groups; at most kNodesMax
+  std::map<NodeId, WitnessedReplicaSet> witnessed;  // by the ids of replica sets; at most kNodesMax
   BusMessageCounts sent{}, received{};
 
   input::Tick replication;     // from the last tick
@@ -72,7 +74,7 @@ struct BusContext {
   NodeId successor;
   int64_t replaced_ms = kNever;
   int64_t unknown_owner_ms = kNever;  // when an UPDATE has last named a node that is not known
-  int64_t moved_ms = kNever;          // when a slot migration of this group may last have run
+  int64_t moved_ms = kNever;          // when a slot migration of this replica set may last have run
   bool wants_to_lead = false;         // a manual failover of this replica runs
   // Whether this replica has all that its paused master has written, and whether it has won an
   // election by the rule of backups. The next change of role resets both.

@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kAttemptsMax = 8;
 constexpr int64_t kPollMsMin = 10, kPollMsMax = 100;
-constexpr int64_t kGroupTurnMs = 10;  // about two elections
+constexpr int64_t kReplicaSetTurnMs = 10;  // about two elections
 constexpr int64_t kRankTurnMs = 1000;
 // When a partition heals, the master and better replicas get this long to show up too.
 constexpr int64_t kAfterCutMs = 1000;
@@ -56,8 +56,8 @@ bool reaches_most_masters(const BusContext& bus) {
   return are_most_masters_left(bus, is_silent);
 }
 
-// How many replicas of the group come before this one.
-int64_t rank_in_group(const BusContext& bus) {
+// How many replicas of the replica set come before this one.
+int64_t rank_among_replicas(const BusContext& bus) {
   const Node& myself = bus.myself();
   const uint64_t offset = bus.replication.offset;
   return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
@@ -69,8 +69,8 @@ int64_t rank_in_group(const BusContext& bus) {
 
 }  // namespace
 
-int64_t group_delay_ms(const BusContext& bus) {
-  return kGroupTurnMs * std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
+int64_t replica_set_delay_ms(const BusContext& bus) {
+  return kReplicaSetTurnMs * std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
            return node->has_slots() && node->id < bus.myself().head().id;
          });
 }
@@ -140,8 +140,8 @@ bool Election::is_our_turn(BusContext& bus) {
     began_ms_ = bus.now_ms;
     jitter_ms_ = kRankTurnMs / 2 + bus.random_below(kRankTurnMs / 2);
   }
-  const int64_t rank = rank_in_group(bus);
-  const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : jitter_ms_ + rank * kRankTurnMs;
+  const int64_t rank = rank_among_replicas(bus);
+  const int64_t delay_ms = rank == 0 ? replica_set_delay_ms(bus) : jitter_ms_ + rank * kRankTurnMs;
   if (begins)
     bus.note("Start of election delayed for " + to_text(delay_ms) + " ms (rank #" + to_text(rank) +
              ", offset " + std::to_string(bus.replication.offset) + ")");

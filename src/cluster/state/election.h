@@ -14,8 +14,9 @@ namespace cobnut::cluster {
 void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
                        const BusMessage& request);
 
-// How long this group waits, so that its election does not share an epoch with another group's.
-int64_t group_delay_ms(const BusContext& bus);
+// How long this replica set waits, so that its election does not share an epoch with another
+// replica set's.
+int64_t replica_set_delay_ms(const BusContext& bus);
 
 // This node as a candidate. It is made anew when the node gets another master.
 class Election {
@@ -26,7 +27,7 @@ class Election {
   // An operator's request does not wait for the pause after earlier attempts.
   void restart(BusContext& bus);
 
-  // -- in place of advance(), for a group with backups, whose campaign says when to ask
+  // -- in place of advance(), for a replica set with backups, whose campaign says when to ask
   void poll_masters(BusContext& bus);
   void ask(BusContext& bus, bool is_forced);  // in the current epoch
   void drop_attempts() { attempts_.clear(); }

@@ -1,14 +1,14 @@
 #include "cluster/state/joining.h"
 
-#include "cluster/backups/group.h"
-#include "cluster/state/groups.h"
+#include "cluster/backups/own_replica_set.h"
+#include "cluster/state/replica_sets.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/zones.h"
 
 namespace cobnut::cluster {
 namespace {
 
-using Groups = std::vector<GroupCount>;
+using ReplicaSets = std::vector<ReplicaSet>;
 using Movers = std::vector<Node*>;  // one of them is to follow another master; in the order of ids
 
 struct Placement {
@@ -16,20 +16,21 @@ struct Placement {
   Node* master = nullptr;
 };
 
-// The group has no slots, and none are on their way.
-bool is_idle(const GroupCount& group) {
-  return !group.master->has_slots() && !group.master->shows(scaling_flag::kMigrates);
+// The replica set has no slots, and none are on their way.
+bool is_idle(const ReplicaSet& set) {
+  return !set.master->has_slots() && !set.master->shows(scaling_flag::kMigrates);
 }
 
-bool is_spare(const GroupCount& group) { return is_idle(group) && group.copies == 1; }
+bool is_spare(const ReplicaSet& set) { return is_idle(set) && set.copies == 1; }
 
-// The nodes that a new group could get. It is negative if the groups with slots lack nodes.
-int64_t free_nodes(const BusContext& bus, const Groups& groups) {
+// The nodes that a new replica set could get. It is negative if the replica sets with slots lack
+// nodes.
+int64_t free_nodes(const BusContext& bus, const ReplicaSets& sets) {
   int64_t count = 0;
-  for (const GroupCount& group : groups) {
-    const int64_t surplus = group.copies - wanted_copies(bus);
-    if (is_idle(group) && surplus < 0) {
-      count += group.copies;
+  for (const ReplicaSet& set : sets) {
+    const int64_t surplus = set.copies - wanted_copies(bus);
+    if (is_idle(set) && surplus < 0) {
+      count += set.copies;
     } else if (surplus < 0 || bus.settings.allows_replica_migration) {
       count += surplus;
     }
@@ -37,52 +38,51 @@ int64_t free_nodes(const BusContext& bus, const Groups& groups) {
   return count;
 }
 
-// With backups, a group begins only if it can become whole. Otherwise its nodes wait as replicas,
-// unless they could never leave those groups again.
-bool may_begin_group(const BusContext& bus, const Groups& groups) {
+// With backups, a replica set begins only if it can become whole. Otherwise its nodes wait as
+// replicas, unless they could never leave those replica sets again.
+bool may_begin_replica_set(const BusContext& bus, const ReplicaSets& sets) {
   return !needs_backed_takers(bus) || !bus.settings.allows_replica_migration ||
-         free_nodes(bus, groups) >= wanted_copies(bus);
+         free_nodes(bus, sets) >= wanted_copies(bus);
 }
 
-// The smallest group with slots. nullptr: there is none.
-Node* smallest_voter(const Groups& groups) {
-  const GroupCount* best = nullptr;
-  for (const GroupCount& group : groups)
-    if (group.master->has_slots() && (best == nullptr || group.copies < best->copies))
-      best = &group;
+// The smallest replica set with slots. nullptr: there is none.
+Node* smallest_voter(const ReplicaSets& sets) {
+  const ReplicaSet* best = nullptr;
+  for (const ReplicaSet& set : sets)
+    if (set.master->has_slots() && (best == nullptr || set.copies < best->copies)) best = &set;
   return best != nullptr ? best->master : nullptr;
 }
 
-// The smallest group with too few copies. Those with slots come first, and an empty master on its
-// own comes last. Among equals, a group comes first to which a mover would add a zone, and a new
-// group begins in the zone with the fewest masters. nullptr: there is none.
-Node* lacking_master(const BusContext& bus, const Groups& groups, const Zones& zones,
+// The smallest replica set with too few copies. Those with slots come first, and an empty master on
+// its own comes last. Among equals, a replica set comes first to which a mover would add a zone,
+// and a new replica set begins in the zone with the fewest masters. nullptr: there is none.
+Node* lacking_master(const BusContext& bus, const ReplicaSets& sets, const Zones& zones,
                      const Movers& movers) {
-  const auto rank = [&](const GroupCount& group) {
-    const Node& master = *group.master;
+  const auto rank = [&](const ReplicaSet& set) {
+    const Node& master = *set.master;
     const auto adds_zone = [&](const Node* node) { return zones.mates_in(master, *node) == 0; };
-    return std::tuple(!master.has_slots(), is_spare(group), group.copies,
+    return std::tuple(!master.has_slots(), is_spare(set), set.copies,
                       std::ranges::none_of(movers, adds_zone),
-                      is_spare(group) ? zones.masters(master) : 0, -zones.unplaced(master));
+                      is_spare(set) ? zones.masters(master) : 0, -zones.unplaced(master));
   };
-  const bool may_begin = may_begin_group(bus, groups);
-  const GroupCount* best = nullptr;
-  for (const GroupCount& group : groups) {
-    if (group.copies >= wanted_copies(bus) || (is_idle(group) && !may_begin)) continue;
-    if (best == nullptr || rank(group) < rank(*best)) best = &group;
+  const bool may_begin = may_begin_replica_set(bus, sets);
+  const ReplicaSet* best = nullptr;
+  for (const ReplicaSet& set : sets) {
+    if (set.copies >= wanted_copies(bus) || (is_idle(set) && !may_begin)) continue;
+    if (best == nullptr || rank(set) < rank(*best)) best = &set;
   }
   return best != nullptr ? best->master : nullptr;
 }
 
-// The master of a node that no group needs. nullptr: the node waits, because a failing node may
-// come back and make a new group possible.
-Node* host_of_extra_node(const BusContext& bus, const Groups& groups) {
-  return bus.members.failing().empty() ? smallest_voter(groups) : nullptr;
+// The master of a node that no replica set needs. nullptr: the node waits, because a failing node
+// may come back and make a new replica set possible.
+Node* host_of_extra_node(const BusContext& bus, const ReplicaSets& sets) {
+  return bus.members.failing().empty() ? smallest_voter(sets) : nullptr;
 }
 
-// The mover that spreads the copies best: over the zones of the group that it joins, and of the one
-// that it leaves. The fullest zone goes first, or its last nodes would be left with each other.
-// nullptr: there is none.
+// The mover that spreads the copies best: over the zones of the replica set that it joins, and of
+// the one that it leaves. The fullest zone goes first, or its last nodes would be left with each
+// other. nullptr: there is none.
 Node* first_mover(const Zones& zones, Movers movers, const Node* master) {
   std::erase(movers, master);
   if (master == nullptr || movers.empty()) return nullptr;
@@ -92,15 +92,15 @@ Node* first_mover(const Zones& zones, Movers movers, const Node* master) {
   });
 }
 
-// If all groups are whole, an empty master begins a new one.
-Placement place_spare(const BusContext& bus, const Groups& groups) {
+// If all replica sets are whole, an empty master begins a new one.
+Placement place_spare(const BusContext& bus, const ReplicaSets& sets) {
   Movers spares;
-  for (const GroupCount& group : groups)
-    if (is_spare(group)) spares.push_back(group.master);
+  for (const ReplicaSet& set : sets)
+    if (is_spare(set)) spares.push_back(set.master);
   if (wanted_copies(bus) == 1 || spares.empty()) return {};
-  const Zones zones(bus, groups);
-  Node* master = lacking_master(bus, groups, zones, spares);
-  if (master == nullptr) master = host_of_extra_node(bus, groups);
+  const Zones zones(bus, sets);
+  Node* master = lacking_master(bus, sets, zones, spares);
+  if (master == nullptr) master = host_of_extra_node(bus, sets);
   return {first_mover(zones, spares, master), master};
 }
 
@@ -114,23 +114,23 @@ Movers replicas_of(const BusContext& bus, const Node& master) {
 }
 
 // The master that this replica should follow in place of its own. nullptr: it stays. One replica
-// goes at a time, from a group that cannot become whole, or else from the largest if that has too
-// many.
-Node* better_master(const BusContext& bus, const Groups& groups) {
+// goes at a time, from a replica set that cannot become whole, or else from the largest if that has
+// too many.
+Node* better_master(const BusContext& bus, const ReplicaSets& sets) {
   const Node& myself = bus.myself();
-  const auto own = std::ranges::find(groups, myself.master, &GroupCount::master);
-  if (own == groups.end() || !bus.settings.allows_replica_migration) return nullptr;
+  const auto own = std::ranges::find(sets, myself.master, &ReplicaSet::master);
+  if (own == sets.end() || !bus.settings.allows_replica_migration) return nullptr;
   const bool is_stunted =
-      is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_group(bus, groups);
-  const bool has_surplus = own == std::ranges::max_element(groups, {}, &GroupCount::copies) &&
+      is_idle(*own) && own->copies < wanted_copies(bus) && !may_begin_replica_set(bus, sets);
+  const bool has_surplus = own == std::ranges::max_element(sets, {}, &ReplicaSet::copies) &&
                            own->copies > wanted_copies(bus);
   if (!is_stunted && !has_surplus) return nullptr;
-  Groups takers = groups;
+  ReplicaSets takers = sets;
   if (!needs_backed_takers(bus)) std::erase_if(takers, is_spare);  // it gets slots as it is
-  const Zones zones(bus, groups);
+  const Zones zones(bus, sets);
   const Movers replicas = replicas_of(bus, *own->master);
   Node* master = lacking_master(bus, takers, zones, replicas);
-  if (master == nullptr && is_stunted) master = host_of_extra_node(bus, groups);
+  if (master == nullptr && is_stunted) master = host_of_extra_node(bus, sets);
   return first_mover(zones, replicas, master) == &myself ? master : nullptr;
 }
 
@@ -140,35 +140,35 @@ bool may_pick_roles(const BusContext& bus) {
          knows_all_roles(bus);
 }
 
-// The master that this node follows if its group has ended without it. nullptr: it stays.
+// The master that this node follows if its replica set has ended without it. nullptr: it stays.
 Node* refuge(const BusContext& bus) {
   const Node& myself = bus.myself();
   const bool needs_one = myself.is_master() && !myself.has_slots() && is_left_behind(bus) &&
                          !bus.settings.seeds.empty() && !myself.shows(scaling_flag::kLeaves);
-  return needs_one && knows_all_roles(bus) ? smallest_voter(balancing_groups(bus)) : nullptr;
+  return needs_one && knows_all_roles(bus) ? smallest_voter(balancing_replica_sets(bus)) : nullptr;
 }
 
 }  // namespace
 
 bool has_node_to_place(const BusContext& bus) {
-  return place_spare(bus, balancing_groups(bus)).node != nullptr;
+  return place_spare(bus, balancing_replica_sets(bus)).node != nullptr;
 }
 
-const Node* group_to_dissolve(const BusContext& bus) {
+const Node* replica_set_to_dissolve(const BusContext& bus) {
   if (!needs_backed_takers(bus)) return nullptr;
-  const Groups groups = balancing_groups(bus);
+  const ReplicaSets sets = balancing_replica_sets(bus);
   const Node* chosen = nullptr;
   int64_t voters = 0;
-  for (const GroupCount& group : groups) {
-    if (!group.master->has_slots()) continue;
+  for (const ReplicaSet& set : sets) {
+    if (!set.master->has_slots()) continue;
     voters++;
-    if (group.copies > bus.settings.backup_count) continue;
-    if (chosen == nullptr || group.master->slot_count < chosen->slot_count) chosen = group.master;
+    if (set.copies > bus.settings.backup_count) continue;
+    if (chosen == nullptr || set.master->slot_count < chosen->slot_count) chosen = set.master;
   }
-  const auto lends = [&](const GroupCount& group) {
-    return group.copies > wanted_copies(bus) && bus.settings.allows_replica_migration;
+  const auto lends = [&](const ReplicaSet& set) {
+    return set.copies > wanted_copies(bus) && bus.settings.allows_replica_migration;
   };
-  return voters > kVotersToKeep && std::ranges::none_of(groups, lends) ? chosen : nullptr;
+  return voters > kVotersToKeep && std::ranges::none_of(sets, lends) ? chosen : nullptr;
 }
 
 void Joining::tick(BusContext& bus) {
@@ -176,15 +176,16 @@ void Joining::tick(BusContext& bus) {
   if (!bus.myself().shows(scaling_flag::kBalances) || bus.myself().has_slots() ||
       !may_pick_roles(bus))
     return lacking_.reset();
-  const Groups groups = balancing_groups(bus);
-  const Placement next = place_spare(bus, groups);
-  // An earlier master of this group is about to follow this one.
-  if (next.node == &bus.myself() && may_end_group(bus) && !is_in_own_group(bus, *next.master))
+  const ReplicaSets sets = balancing_replica_sets(bus);
+  const Placement next = place_spare(bus, sets);
+  // An earlier master of this replica set is about to follow this one.
+  if (next.node == &bus.myself() && may_end_replica_set(bus) &&
+      !is_in_own_replica_set(bus, *next.master))
     return fill(bus, *next.master);
-  Node* const better = next.node == nullptr ? better_master(bus, groups) : nullptr;
+  Node* const better = next.node == nullptr ? better_master(bus, sets) : nullptr;
   if (better == nullptr) return lacking_.reset();
   if (std::exchange(lacking_, better->id) != better->id) lacks_since_ms_ = bus.now_ms;
-  if (bus.since(lacks_since_ms_) >= kRegroupMs && may_leave_group(bus)) fill(bus, *better);
+  if (bus.since(lacks_since_ms_) >= kRefillMs && may_leave_replica_set(bus)) fill(bus, *better);
 }
 
 void Joining::fill(BusContext& bus, Node& master) {

@@ -1,10 +1,10 @@
 #include "cluster/state/leaving.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/state/balance.h"
-#include "cluster/state/groups.h"
 #include "cluster/state/handover.h"
 #include "cluster/state/membership.h"
+#include "cluster/state/replica_sets.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/sending.h"
 
@@ -24,9 +24,9 @@ Bytes obstacle_to_leaving(BusContext& bus) {
   if (myself.has_slots() || myself.shows(scaling_flag::kMigrates)) return "it has slots";
   if (bus.wants_to_lead) return "its manual failover has not ended";
   if (myself.is_master() && bus.replication.has_keys && !is_left_behind(bus)) return "it has keys";
-  if (myself.is_master() && !may_end_group(bus)) return "slots may be migrating to it";
+  if (myself.is_master() && !may_end_replica_set(bus)) return "slots may be migrating to it";
   if (std::ranges::any_of(bus.members.others(), follows)) return "it has replicas";
-  if (!may_leave_group(bus, Safeguard::kReleaseBeforeLeave))
+  if (!may_leave_replica_set(bus, Safeguard::kReleaseBeforeLeave))
     return "its master has not removed it from the in-sync replica set";
   return {};
 }
@@ -36,10 +36,10 @@ void leave_empty_master(BusContext& bus) {
   if (master == nullptr || !master->is_master() || master->has_slots() ||
       !master->shows(scaling_flag::kLeaves) || master->shows(scaling_flag::kMigrates))
     return;
-  std::vector<GroupCount> groups = staying_groups(bus);
-  std::erase_if(groups, [](const GroupCount& group) { return !group.master->has_slots(); });
-  if (!groups.empty() && may_leave_group(bus))
-    follow(bus, *std::ranges::min_element(groups, {}, &GroupCount::copies)->master);
+  std::vector<ReplicaSet> sets = staying_replica_sets(bus);
+  std::erase_if(sets, [](const ReplicaSet& set) { return !set.master->has_slots(); });
+  if (!sets.empty() && may_leave_replica_set(bus))
+    follow(bus, *std::ranges::min_element(sets, {}, &ReplicaSet::copies)->master);
 }
 
 }  // namespace
@@ -68,9 +68,9 @@ Status call_off_leaving(BusContext& bus) {
 }
 
 bool leaves_by_handover(const BusContext& bus) {
-  const auto votes = [](const GroupCount& group) { return group.master->has_slots(); };
+  const auto votes = [](const ReplicaSet& set) { return set.master->has_slots(); };
   return best_successor(bus) != nullptr &&
-         (std::ranges::count_if(staying_groups(bus), votes) < kVotersToKeep ||
+         (std::ranges::count_if(staying_replica_sets(bus), votes) < kVotersToKeep ||
           takers_of_slots(bus).empty());
 }
 
@@ -87,7 +87,8 @@ bool Leaving::advance(BusContext& bus) {
     left_ms_ = bus.now_ms;
     return false;
   }
-  may_leave_group(bus, Safeguard::kReleaseBeforeLeave);  // so that its master does not take it back
+  may_leave_replica_set(
+      bus, Safeguard::kReleaseBeforeLeave);  // so that its master does not take it back
   bool is_forgotten = true;
   for (const auto& node : bus.members.others()) {
     if (node->is_failing() || node->answered_ping_ms > left_ms_) continue;

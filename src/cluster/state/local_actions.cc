@@ -15,12 +15,13 @@ NodeAddress source_of_data(const BusContext& bus) {
   return address;
 }
 
-// Redis 7.0 has no ids of groups, so there a successor seems to be of another group. A node that
-// joins a failover group keeps its data until it syncs, because they may allow a partial resync.
-std::optional<NodeId> certain_group(const BusContext& bus, const Node& master) {
+// Redis 7.0 has no ids of replica sets, so there a successor seems to be of another replica set. A
+// node that joins a failover group keeps its data until it syncs, because they may allow a partial
+// resync.
+std::optional<NodeId> certain_replica_set(const BusContext& bus, const Node& master) {
   if (bus.rules.protects_partial_resync) return std::nullopt;
-  const bool tells_group = &master == &bus.myself() || master.make == Node::Make::kCobnut;
-  return tells_group ? std::optional(master.group) : std::nullopt;
+  const bool tells_replica_set = &master == &bus.myself() || master.make == Node::Make::kCobnut;
+  return tells_replica_set ? std::optional(master.replica_set) : std::nullopt;
 }
 
 }  // namespace
@@ -31,23 +32,23 @@ bool LocalActions::update_role(BusContext& bus) {
   const bool is_master = master == nullptr && !bus.failover.is_plain_replica();
   const NodeAddress address = source_of_data(bus);
   const bool is_new = id != master_id_;
-  const std::optional<NodeId> group = certain_group(bus, bus.myself().head());
+  const std::optional<NodeId> replica_set = certain_replica_set(bus, bus.myself().head());
   if (is_new || address != master_address_ || bus.drops_all_keys) {
     master_id_ = id;
     master_address_ = address;
     std::optional<action::SetRole>& role = bus.actions->role;
     const bool drops_keys = std::exchange(bus.drops_all_keys, false) || (role && role->drops_keys);
-    const bool changes_group =
-        (role && role->changes_group) ||
-        (is_new && master != nullptr && group && data_group_ && *group != *data_group_);
+    const bool changes_replica_set = (role && role->changes_replica_set) ||
+                                     (is_new && master != nullptr && replica_set &&
+                                      data_replica_set_ && *replica_set != *data_replica_set_);
     role = {is_master, address.ip, address.port, drops_keys};
     role->master_id = id;
     role->has_backups = std::exchange(bus.has_won_with_backups, false);
     role->was_handed_over = std::exchange(bus.has_caught_up, false);
-    role->changes_group = changes_group;
+    role->changes_replica_set = changes_replica_set;
   }
-  // A master that has become a replica tells its new group before this node follows it there.
-  if (is_new || bus.myself().head().is_master()) data_group_ = group;
+  // A master that has become a replica tells its new replica set before this node follows it there.
+  if (is_new || bus.myself().head().is_master()) data_replica_set_ = replica_set;
   has_new_role_ |= is_new;
   return is_new;
 }

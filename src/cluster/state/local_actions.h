@@ -18,7 +18,7 @@ class LocalActions {
  private:
   std::string master_id_;  // empty: this node is a master
   NodeAddress master_address_;
-  std::optional<NodeId> data_group_;  // whose data this node has, if that is certain
+  std::optional<NodeId> data_replica_set_;  // whose data this node has, if that is certain
   std::vector<SlotState> states_ = std::vector<SlotState>(kSlots, SlotState::kElsewhere);
   uint64_t slots_version_ = 0, record_version_ = 0;
   bool has_new_role_ = false;

@@ -27,7 +27,7 @@ Node* Members::add(Bytes id, uint16_t flags, int64_t now_ms) {
 void Members::rename(Node& node, Bytes id) {
   ASSERT(is_node_id(id) && !by_id_.contains(id));
   by_id_.erase(node.id.bytes());
-  node.group = node.id = NodeId(id);
+  node.replica_set = node.id = NodeId(id);
   by_id_[node.id.bytes()] = &node;
 }
 
@@ -36,7 +36,7 @@ void Members::remove(Node& node) {
   for (const auto& other : nodes_) {
     other->reports.erase(&node);
     if (other->master != &node) continue;
-    other->group = node.group;
+    other->replica_set = node.replica_set;
     other->master = nullptr;
   }
   std::erase(failing_, &node);

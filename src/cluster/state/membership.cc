@@ -176,9 +176,10 @@ void drop_old_handshakes(BusContext& bus) {
 void remove_node(BusContext& bus, Node& node) {
   close_link(bus, node.outbound);
   close_link(bus, node.inbound);
-  // With backups an open slot stays open, because the node's group has the keys that were sent.
+  // With backups an open slot stays open, because the node's replica set has the keys that were
+  // sent.
   for (const auto& other : bus.members.others()) {
-    if (bus.copy.is_ruled && other.get() != &node && other->head().group == node.group)
+    if (bus.copy.is_ruled && other.get() != &node && other->head().replica_set == node.replica_set)
       bus.slots.redirect_open_slots(node, other.get());
   }
   bus.slots.hand_over(node, nullptr);
@@ -218,19 +219,20 @@ void take_extensions(BusContext& bus, Node& sender, const BusMessage& message) {
   const Bytes hostname = extension_text(message, ExtensionType::kHostname);
   if (is_host_text(hostname)) update_text(bus, sender.hostname, hostname);
 
-  const Bytes group = extension_text(message, ExtensionType::kGroupId);
-  if (!is_node_id(group)) return;
-  if (sender.master == nullptr && sender.group.bytes() != group) bus.changed();
-  sender.group = NodeId(group);
+  const Bytes replica_set = extension_text(message, ExtensionType::kReplicaSetId);
+  if (!is_node_id(replica_set)) return;
+  if (sender.master == nullptr && sender.replica_set.bytes() != replica_set) bus.changed();
+  sender.replica_set = NodeId(replica_set);
   const Bytes name = extension_text(message, ExtensionType::kNodeName);
   if (is_name_text(name)) update_text(bus, sender.name, name);
   for (const Extension& extension : message.extensions)
     if (extension.type == ExtensionType::kForgotten) take_ban(bus, sender, extension.data);
 }
 
-// Redis 7.0 sets the flag only together with a hostname, and never sends a group's id.
+// Redis 7.0 sets the flag only together with a hostname, and never sends a replica set's id.
 bool sender_takes_extensions(const BusMessage& message) {
-  if (message.is_cobnut || !extension_text(message, ExtensionType::kGroupId).empty()) return true;
+  if (message.is_cobnut || !extension_text(message, ExtensionType::kReplicaSetId).empty())
+    return true;
   return (message.message_flags & message_flag::kExtensions) != 0 &&
          extension_text(message, ExtensionType::kHostname).empty();
 }

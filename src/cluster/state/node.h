@@ -60,9 +60,9 @@ struct Node {
   int64_t added_ms = kNever, failed_ms = kNever;
   uint64_t config_epoch = 0;
   uint64_t offset = 0;
-  // Only the group of head() counts. Redis 7.0 tells none, so its groups go by their first master's
-  // id.
-  NodeId group = id;
+  // Only the replica set of head() counts. Redis 7.0 tells none, so its replica sets go by their
+  // first master's id.
+  NodeId replica_set = id;
   std::string hostname, name;
 
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
@@ -75,7 +75,7 @@ struct Node {
   bool has_slots() const { return slot_count > 0; }  // Only masters have slots.
   bool is_failed() const { return has(node_flag::kFailed); }
   bool is_failing() const { return has(node_flag::kSuspected | node_flag::kFailed); }
-  // The node whose slots, epoch and group this one shows.
+  // The node whose slots, epoch and replica set this one shows.
   const Node& head() const { return master != nullptr ? *master : *this; }
   std::string label() const { return name.empty() ? id.text() : id.text() + " (" + name + ")"; }
 };

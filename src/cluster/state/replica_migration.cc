@@ -2,14 +2,14 @@
 
 #include <unordered_map>
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/zones.h"
 
 namespace cobnut::cluster {
 namespace {
 
-// After a failover, the other replicas of the group get this long to follow the winner.
+// After a failover, the other replicas of the replica set get this long to follow the winner.
 constexpr int64_t kOrphanMs = 5000;
 
 using ReplicaCounts = std::unordered_map<const Node*, int64_t>;
@@ -29,7 +29,7 @@ bool is_chosen(const BusContext& bus, const ReplicaCounts& counts) {
   });
 }
 
-// Joining fills that group too, and may pick another replica for its zone. Only one may go.
+// Joining fills that replica set too, and may pick another replica for its zone. Only one may go.
 bool is_left_to_joining(const BusContext& bus, const Node& orphan) {
   const auto balances = [](const Node& node) { return node.shows(scaling_flag::kBalances); };
   const Node& myself = bus.myself();
@@ -56,7 +56,7 @@ void ReplicaMigration::review(BusContext& bus) {
   }
   for (const auto& [id, since_ms] : orphans_) {
     if (bus.since(since_ms) < kOrphanMs) continue;
-    if (!is_chosen(bus, counts) || !may_leave_group(bus)) return;
+    if (!is_chosen(bus, counts) || !may_leave_replica_set(bus)) return;
     Node& orphan = *bus.members.find(id.bytes());
     bus.note("Master " + orphan.label() + " has no working replica");
     return follow(bus, orphan);

@@ -1,5 +1,5 @@
 // Gives a replica to a master that has lost all of its own. Each replica decides for itself, by a
-// rule that picks one: the smallest id in the largest groups. The bus thread.
+// rule that picks one: the smallest id in the largest replica sets. The bus thread.
 #pragma once
 
 #include <map>

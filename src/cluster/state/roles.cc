@@ -1,7 +1,7 @@
 #include "cluster/state/roles.h"
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -12,7 +12,7 @@ constexpr int64_t kRejoinTimeouts = 10;
 
 void make_master(BusContext& bus, Node& node) {
   if (node.is_master()) return;
-  node.group = node.head().group;
+  node.replica_set = node.head().replica_set;
   node.set(node_flag::kGetsReplicas, node.master != nullptr);
   node.master = nullptr;
   node.set(node_flag::kReplica, false);
@@ -23,8 +23,8 @@ void make_master(BusContext& bus, Node& node) {
 void make_replica(BusContext& bus, Node& node, Node* master) {
   ASSERT(node.slot_count == 0 && master != &node);
   if (node.has(node_flag::kReplica) && node.master == master) return;
-  // It stays in its group until its new master is known. So an empty master waits for it.
-  if (master == nullptr) node.group = node.head().group;
+  // It stays in its replica set until its new master is known. So an empty master waits for it.
+  if (master == nullptr) node.replica_set = node.head().replica_set;
   node.master = master;
   node.set(node_flag::kMaster | node_flag::kGetsReplicas, false);
   node.set(node_flag::kReplica, true);
@@ -78,8 +78,9 @@ void follow_last_slot(BusContext& bus, Node& taker) {
       bus.ownership.record.given.none() &&
       bus.since(bus.replaced_ms) < kRejoinTimeouts * bus.timeout_ms())
     return follow(bus, *successor);
-  if (taker.group == myself.head().group) return follow_successor(bus, taker);
-  // A copy goes when its master does. The claim may be stale, and then the group needs its data.
+  if (taker.replica_set == myself.head().replica_set) return follow_successor(bus, taker);
+  // A copy goes when its master does. The claim may be stale, and then the replica set needs its
+  // data.
   const bool is_copy = bus.copy.is_ruled && bus.settings.keeps(Safeguard::kHeldSlots);
   if (may_leave && !myself.is_master() && !is_copy) return follow(bus, taker);
   if (!myself.is_master()) return;
@@ -95,13 +96,14 @@ void follow_when_empty(BusContext& bus) {
   if (master == nullptr || bus.myself().has_slots() ||
       (!bus.slots.open_slots().empty() && !is_void)) {
     bus.next_master.reset();
-  } else if (is_void || (!bus.replication.has_keys && may_end_group(bus))) {
+  } else if (is_void || (!bus.replication.has_keys && may_end_replica_set(bus))) {
     follow(bus, *master);
   }
 }
 
-// A source stops claiming the slots that it has given. It needs this group to take or refuse them.
-bool may_end_group(const BusContext& bus) {
+// A source stops claiming the slots that it has given. It needs this replica set to take or refuse
+// them.
+bool may_end_replica_set(const BusContext& bus) {
   const SlotRecord& record = bus.ownership.record;
   if (is_left_behind(bus) || (!bus.copy.is_ruled && record.is_empty())) return true;
   const auto may_have_given = [&](const auto& node) {

@@ -1,6 +1,6 @@
 #include "cluster/state/scaling.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/state/zones.h"
 
 namespace cobnut::cluster {
@@ -15,7 +15,7 @@ constexpr int64_t kOperatorsTurnMs = 10'000;
 bool awaits_failing_node(const BusContext& bus) {
   return !bus.replication.syncs &&
          std::ranges::any_of(bus.members.failing(), [&](const Node* node) {
-           return bus.is_down || is_in_own_group(bus, *node);
+           return bus.is_down || is_in_own_replica_set(bus, *node);
          });
 }
 
@@ -106,7 +106,7 @@ void Scaling::warn_of_one_zone(const BusContext& bus) {
 }
 
 // An empty master offers itself as a replica or for slots. It cannot while it has stray keys,
-// or waits for an election that its group can no longer hold.
+// or waits for an election that its replica set can no longer hold.
 bool Scaling::balances(const BusContext& bus) const {
   const Node& myself = bus.myself();
   if (bus.settings.seeds.empty() || myself.shows(scaling_flag::kLeaves)) return false;

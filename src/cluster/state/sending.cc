@@ -80,7 +80,7 @@ Frame heartbeat(BusContext& bus, MessageType type, bool with_extensions, size_t 
     if (seconds > 0) bans.push_back(write_forgotten({id.bytes(), static_cast<uint64_t>(seconds)}));
   }
   for (const std::string& ban : bans) extensions.push_back({ExtensionType::kForgotten, ban});
-  extensions.push_back({ExtensionType::kGroupId, myself.head().group.bytes()});
+  extensions.push_back({ExtensionType::kReplicaSetId, myself.head().replica_set.bytes()});
   return frame_of(message);
 }
 

@@ -11,7 +11,7 @@ BusMessage own_message(BusContext& bus, MessageType type, Bytes data = {});
 
 void send(BusContext& bus, LinkId link, const BusMessage& message);
 void send(BusContext& bus, const Node& to, const BusMessage& message);
-// To all nodes; kPublishShard only to those of this group.
+// To all nodes; kPublishShard only to those of this replica set.
 void broadcast(BusContext& bus, const BusMessage& message);
 
 // Does nothing while a ping is open on the link. So each PONG there answers a known ping.

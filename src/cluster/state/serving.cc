@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/group_status.h"
 #include "cluster/state/sending.h"
 #include "cluster/state/voters.h"

@@ -1,6 +1,6 @@
 #include "cluster/state/slot_owners.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/ownership/slot_changes.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/sending.h"
@@ -24,22 +24,22 @@ bool has_replicas(const BusContext& bus) {
                              [](const auto& node) { return node->master != nullptr; });
 }
 
-// With backups, slots belong to a group, and its latest master has them all.
-bool owns_as_group(const BusContext& bus, const Node& master) {
+// With backups, slots belong to a replica set, and its latest master has them all.
+bool owns_as_replica_set(const BusContext& bus, const Node& master) {
   const bool may_keep_records = master.keeps_records() || master.make == Node::Make::kUnknown;
   return master.backup_count.value_or(0) > 0 ||
-         (may_keep_records && bus.copy.is_ruled && is_in_own_group(bus, master));
+         (may_keep_records && bus.copy.is_ruled && is_in_own_replica_set(bus, master));
 }
 
 void after_loss(BusContext& bus, const Node& loser, Node& taker) {
   Node& myself = bus.myself();
-  const bool is_failover = loser.group == taker.group;
+  const bool is_failover = loser.replica_set == taker.replica_set;
   if (loser.slot_count == 0) {
     if (is_failover) bus.slots.redirect_open_slots(loser, &taker);
     if (&loser == &myself.head()) follow_last_slot(bus, taker);
-  } else if (is_failover && &loser == &myself && !owns_as_group(bus, taker)) {
-    // The replica did not know of all slots. Both are masters now, and a group has only one.
-    myself.group = NodeId(bus.random_id());
+  } else if (is_failover && &loser == &myself && !owns_as_replica_set(bus, taker)) {
+    // The replica did not know of all slots. Both are masters now, and a replica set has only one.
+    myself.replica_set = NodeId(bus.random_id());
     bus.successor = taker.id;
     bus.replaced_ms = bus.now_ms;
   }
@@ -51,16 +51,17 @@ void lose_slots(BusContext& bus, const Node& taker, const SlotSet& slots) {
   const SlotSet lost = slots & ~record.given & ~record.gone;
   for_each_slot(slots, [&](uint16_t slot) { bus.slots.set_stable(slot); });
   for_each_slot(lost, [&](uint16_t slot) { bus.lost_slots.push_back(slot); });
-  if (taker.group != bus.myself().group || bus.myself().has_slots()) record_loss(bus, lost);
+  if (taker.replica_set != bus.myself().replica_set || bus.myself().has_slots())
+    record_loss(bus, lost);
 }
 
 // Also in the slots that the later master does not claim. Its record tells it which of them it
 // holds.
 void replace_earlier_masters(BusContext& bus, Node& claimer) {
-  if (!owns_as_group(bus, claimer)) return;
+  if (!owns_as_replica_set(bus, claimer)) return;
   for (const auto& entry : bus.members.all()) {
     Node& earlier = *entry;
-    if (!earlier.is_master() || earlier.group != claimer.group ||
+    if (!earlier.is_master() || earlier.replica_set != claimer.replica_set ||
         earlier.config_epoch >= claimer.config_epoch)
       continue;
     if (earlier.has_slots()) bus.changed();
@@ -79,7 +80,7 @@ void take_claim(BusContext& bus, Node& claimer, uint64_t epoch, Bytes map) {
   for_each_slot(map, [&](uint16_t slot) {
     const Node* owner = bus.slots.owner(slot);
     if (owner != nullptr && owner->config_epoch >= epoch) {
-      const bool is_successor = owner != &claimer && owner->group == claimer.group;
+      const bool is_successor = owner != &claimer && owner->replica_set == claimer.replica_set;
       if (!bus.slots.is_released(slot) || is_successor) return;
     }
     if (owner == &bus.myself() && defends(bus, slot, claimer)) {
@@ -111,7 +112,7 @@ void note_rival(BusContext& bus, const Node& owner, const SlotsOfNode& update) {
 bool is_from_before_election(const BusContext& bus, const Node& sender, const BusMessage& message) {
   const Node* master = bus.members.find(message.master);
   return sender.has_slots() && message.config_epoch < sender.config_epoch && master != nullptr &&
-         master->head().group == sender.group;
+         master->head().replica_set == sender.replica_set;
 }
 
 // A master says that it is a replica now. Its header tells where its slots went, perhaps before the
@@ -143,12 +144,12 @@ void resign(BusContext& bus, const BusMessage& message) {
 }
 
 // Two masters with one epoch could claim one slot for ever. That with the smaller id moves on. With
-// backups it must prove that it still leads. Within a group only one can, so both try.
+// backups it must prove that it still leads. Within a replica set only one can, so both try.
 void resolve_collision(BusContext& bus, const Node& sender) {
   Node& myself = bus.myself();
   if (!myself.is_master() || sender.config_epoch != myself.config_epoch) return;
   if (bus.copy.is_ruled) {
-    bus.ownership.wants_epoch |= myself.id < sender.id || sender.group == myself.group;
+    bus.ownership.wants_epoch |= myself.id < sender.id || sender.replica_set == myself.replica_set;
     return;
   }
   if (sender.id < myself.id) return;
@@ -184,10 +185,10 @@ void take_role(BusContext& bus, Node& sender, const BusMessage& message) {
     if (sender.is_master()) return;
     make_master(bus, sender);
     sender.config_epoch = 0;  // its claim tells the epoch
-    // A replica that becomes a master without slots was reset, and has left its group. That
-    // group has the replica's id if it comes from a nodes.conf without ids of groups.
+    // A replica that becomes a master without slots was reset, and has left its replica set. That
+    // replica set has the replica's id if it comes from a nodes.conf without ids of replica sets.
     if (bus.slots.agrees(sender, message.slots))
-      sender.group = sender.group == sender.id ? NodeId(bus.random_id()) : sender.id;
+      sender.replica_set = sender.replica_set == sender.id ? NodeId(bus.random_id()) : sender.id;
     return;
   }
   Node* master = bus.members.find(message.master);

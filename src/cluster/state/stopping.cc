@@ -1,6 +1,6 @@
 #include "cluster/state/stopping.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/group_status.h"
 #include "cluster/state/sending.h"
 
@@ -12,8 +12,8 @@ constexpr int64_t kPongMs = 5;          // between two looks for an answer
 constexpr int64_t kStayMs = 1000;       // nodes that stop together have got their signals by then
 constexpr int64_t kReleaseMs = 1000;    // a change of the roster needs far less
 
-bool is_group_peer(const BusContext& bus, const Node& node) {
-  return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) && !node.only_votes &&
+bool is_other_copy(const BusContext& bus, const Node& node) {
+  return is_in_own_replica_set(bus, node) && !node.has(node_flag::kHandshake) && !node.only_votes &&
          !(bus.copy.is_ruled && node.make == Node::Make::kOther);
 }
 
@@ -34,7 +34,7 @@ bool has_all_keys(const BusContext& bus, const Node& node) {
 bool is_last_copy(const BusContext& bus, int64_t since_ms = kNever) {
   return (bus.replication.has_keys || bus.replication.replaces_keys) &&
          std::ranges::none_of(bus.members.others(), [&](const auto& node) {
-           return is_group_peer(bus, *node) && has_all_keys(bus, *node) &&
+           return is_other_copy(bus, *node) && has_all_keys(bus, *node) &&
                   node->answered_ping_ms >= since_ms;
          });
 }
@@ -42,7 +42,7 @@ bool is_last_copy(const BusContext& bus, int64_t since_ms = kNever) {
 // The other copy may have ended a moment ago, and its links may still look open.
 void ask_copies(BusContext& bus) {
   for (const auto& node : bus.members.others())
-    if (is_group_peer(bus, *node)) ping(bus, *node);
+    if (is_other_copy(bus, *node)) ping(bus, *node);
   bus.tick_at(bus.now_ms + kPongMs);
 }
 
@@ -97,17 +97,17 @@ bool Stopping::awaits_copy(const BusContext& bus) const {
   const bool awaits_links =
       bus.replication.copy.offered == Trust::kNone && bus.since(began_ms_) < kReconnectMs;
   return std::ranges::any_of(bus.members.others(), [&](const auto& node) {
-    return is_group_peer(bus, *node) && (awaits_links || bus.since(node->heard_ms) < kReconnectMs ||
+    return is_other_copy(bus, *node) && (awaits_links || bus.since(node->heard_ms) < kReconnectMs ||
                                          (node->is_connected && !node->is_failing()));
   });
 }
 
-// A backup acknowledges writes until its master does without it, so no reply waits. But a group
-// that stops as a whole keeps its roster. Either copy can then be elected after the restart.
+// A backup acknowledges writes until its master does without it, so no reply waits. But a replica
+// set that stops as a whole keeps its roster. Either copy can then be elected after the restart.
 bool Stopping::awaits_release(BusContext& bus) const {
   if (master_goes_too_ || !holds_up_replies(bus) || is_last_copy(bus)) return false;
   const int64_t waited_ms = bus.since(handed_ms_);
-  return waited_ms < kStayMs || (waited_ms < kStayMs + kReleaseMs && !may_leave_group(bus));
+  return waited_ms < kStayMs || (waited_ms < kStayMs + kReleaseMs && !may_leave_replica_set(bus));
 }
 
 // A master that has handed over learns its successor's replication id from the first link. Without

@@ -9,7 +9,7 @@ NodeView node_view(const BusContext& bus, const Node& node) {
   const bool is_myself = node.has(node_flag::kMyself);
   return {.id = node.id.text(),
           .master_id = node.master != nullptr ? node.master->id.text() : "",
-          .group_id = node.head().group.text(),
+          .group_id = node.head().replica_set.text(),
           .ip = node.address.ip,
           .hostname = node.hostname,
           .name = node.name,
@@ -30,11 +30,11 @@ NodeView node_view(const BusContext& bus, const Node& node) {
 void save_backups(const BusContext& bus, ClusterView& view) {
   const CopyState& copy = bus.copy;
   if (copy.is_ruled)
-    view.copy = {copy.group.text(), copy.promise.epoch(),
+    view.copy = {copy.replica_set.text(), copy.promise.epoch(),
                  static_cast<uint8_t>(copy.trust_after_crash)};
-  for (const auto& [group, entry] : bus.witnessed) {
+  for (const auto& [replica_set, entry] : bus.witnessed) {
     const Witness& witness = entry.witness;
-    view.witnessed.push_back({group.text(), witness.promise.epoch(), witness.known.epoch,
+    view.witnessed.push_back({replica_set.text(), witness.promise.epoch(), witness.known.epoch,
                               witness.known.serial, entry.has_backups});
   }
 }
@@ -99,7 +99,7 @@ void restore(BusContext& bus, const ClusterView& saved) {
     node.name = line.name;
     node.knows_us = true;
     if (!saved.failover.empty()) node.make = Node::Make::kCobnut;
-    if (!line.group_id.empty()) node.group = NodeId(line.group_id);
+    if (!line.group_id.empty()) node.replica_set = NodeId(line.group_id);
     if (node.is_master()) node.config_epoch = line.config_epoch;
     bus.current_epoch = std::max(bus.current_epoch, line.config_epoch);
   }

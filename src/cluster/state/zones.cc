@@ -33,15 +33,15 @@ bool is_confined_to_zone(const BusContext& bus) {
   return has_replica && has_other_zone;
 }
 
-Zones::Zones(const BusContext& bus, const std::vector<GroupCount>& groups) {
+Zones::Zones(const BusContext& bus, const std::vector<ReplicaSet>& sets) {
   if (!places_by_zone(bus)) return;
   for (const auto& node : bus.members.all())
     if (takes_part_in_joining(*node)) copies_[{&node->head(), node->zone}]++;
-  for (const GroupCount& group : groups) {
-    if (group.master->has_slots() || group.copies > 1) masters_[group.master->zone]++;
-    if (group.copies >= wanted_copies(bus)) continue;
-    for (auto at = copies_.lower_bound({group.master, 0});
-         at != copies_.end() && at->first.first == group.master; ++at)
+  for (const ReplicaSet& set : sets) {
+    if (set.master->has_slots() || set.copies > 1) masters_[set.master->zone]++;
+    if (set.copies >= wanted_copies(bus)) continue;
+    for (auto at = copies_.lower_bound({set.master, 0});
+         at != copies_.end() && at->first.first == set.master; ++at)
       unplaced_[at->first.second] += at->second;
   }
 }

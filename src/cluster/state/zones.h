@@ -1,4 +1,4 @@
-// Counts nodes by their availability-zone, so that joining can put the copies of a group into
+// Counts nodes by their availability-zone, so that joining can put the copies of a replica set into
 // different zones. The bus thread.
 //
 // All nodes must work out the same next step, and those of older versions know no zones. So every
@@ -7,7 +7,7 @@
 
 #include <map>
 
-#include "cluster/state/groups.h"
+#include "cluster/state/replica_sets.h"
 
 namespace cobnut::cluster {
 
@@ -17,11 +17,11 @@ bool is_confined_to_zone(const BusContext& bus);
 
 class Zones {
  public:
-  Zones(const BusContext& bus, const std::vector<GroupCount>& groups);
+  Zones(const BusContext& bus, const std::vector<ReplicaSet>& sets);
 
   // Each counts in the zone of `node`.
-  int64_t mates_in(const Node& master, const Node& node) const;  // that group's other nodes
-  int64_t unplaced(const Node& node) const;  // the nodes of groups that lack copies
+  int64_t mates_in(const Node& master, const Node& node) const;  // that replica set's other nodes
+  int64_t unplaced(const Node& node) const;  // the nodes of replica sets that lack copies
   int64_t masters(const Node& node) const;   // those that have slots or replicas
 
  private:

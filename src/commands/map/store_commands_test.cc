@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/runtime/group_data.h"
+#include "cluster/runtime/replica_set_data.h"
 #include "commands/testing/test_server.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
@@ -479,7 +479,7 @@ TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and group records go with the me
   run("set m:a 1");
   REQUIRE(server.group_records.set(nullptr, "name", "text"));
   const TicketPointer ticket = outbox_of("m:a").ticket(Key("m:a"));
-  cluster::drop_group_data(server, nullptr);
+  cluster::drop_replica_set_data(server, nullptr);
   CHECK(run("dbsize") == ":0");
   CHECK(server.side_data.empty());
   CHECK(server.stores.outbox_keys() == 0);

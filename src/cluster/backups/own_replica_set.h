@@ -1,4 +1,4 @@
-// What the rules of backups ask about this node's group, and how they send messages. The bus
+// What the rules of backups ask about this node's replica set, and how they send messages. The bus
 // thread.
 #pragma once
 
@@ -8,7 +8,7 @@ namespace cobnut::cluster {
 
 // ---- this node
 
-// Whether its group has backups, or will have them as soon as it has slots.
+// Whether its replica set has backups, or will have them as soon as it has slots.
 bool has_backup_option(const BusContext& bus);
 DataVersion own_data_version(const BusContext& bus);
 // Whether the promise of this node holds in replication, so that own_data_version() is final (I29).
@@ -28,16 +28,16 @@ int64_t step_ms(const BusContext& bus);
 // So long a candidate has for its election before other copies begin theirs.
 int64_t turn_ms(const BusContext& bus);
 
-// Whether this replica may follow another group or drop its keys. If it is a copy, that takes a
-// roster without it, and this call asks its master for one. Call it each second until it is true.
-bool may_leave_group(BusContext& bus, Safeguard safeguard = Safeguard::kReleaseBeforeRegroup);
+// Whether this replica may follow another replica set or drop its keys. If it is a copy, that takes
+// a roster without it, and this call asks its master for one. Call it each second until it is true.
+bool may_leave_replica_set(BusContext& bus, Safeguard safeguard = Safeguard::kReleaseBeforeJoining);
 bool wants_out(const BusContext& bus);
 
 // ---- the others
 
-bool is_in_own_group(const BusContext& bus, const Node& node);
-// This master was replaced, and its successors have given all slots away and left the group. So its
-// data count for nothing.
+bool is_in_own_replica_set(const BusContext& bus, const Node& node);
+// This master was replaced, and its successors have given all slots away and left the replica set.
+// So its data count for nothing.
 bool is_left_behind(const BusContext& bus);
 const BackupMessage* last_status(const BusContext& bus,
                                  const NodeId& id);  // nullptr: there was none

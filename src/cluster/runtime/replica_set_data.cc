@@ -1,4 +1,4 @@
-#include "cluster/runtime/group_data.h"
+#include "cluster/runtime/replica_set_data.h"
 
 #include <algorithm>
 
@@ -10,7 +10,7 @@
 namespace cobnut::cluster {
 namespace {
 
-bool has_group_data(const Server& server) {
+bool has_replica_set_data(const Server& server) {
   const auto has_keys = [](const Shard* shard) { return shard->keyspace.stats().keys.get() > 0; };
   const auto has_some = [](const auto& kind) {
     return kind->traits.belongs_to_group && !kind->empty();
@@ -30,9 +30,9 @@ void drop_all_keys(Server& server, Effects* effects) {
 }  // namespace
 
 // The caller's effects may be those of an EXEC, and reach the stream only when that ends. The first
-// records of the new group go there at once, and must come after these.
-void drop_group_data(Server& server, Effects* outer) {
-  if (!has_group_data(server)) return;
+// records of the new replica set go there at once, and must come after these.
+void drop_replica_set_data(Server& server, Effects* outer) {
+  if (!has_replica_set_data(server)) return;
   log::info("cluster", "This node is no longer in its shard, so it drops the shard's data");
   ShardGuard guard(server, server.shards.all(), {.keeps_time = true});
   drop_all_keys(server, guard.effects());

@@ -1,4 +1,4 @@
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 
 #include "base/assert.h"
 #include "cluster/state/sending.h"
@@ -7,7 +7,7 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr size_t kOwnMessagesMax = 64;  // requests are sent again, so one that is lost does no harm
-constexpr int64_t kWishMs = 2500;       // a wish to leave the group lapses unless it is repeated
+constexpr int64_t kWishMs = 2500;  // a wish to leave the replica set lapses unless it is repeated
 
 // A replica that was dropped still has a roster that names it. Its master's status shows a newer
 // one.
@@ -96,7 +96,7 @@ int64_t turn_ms(const BusContext& bus) {
 
 // A master of an older version does not know the wish. A permission that is older than the roster
 // in these data was given before this replica was added.
-bool may_leave_group(BusContext& bus, Safeguard safeguard) {
+bool may_leave_replica_set(BusContext& bus, Safeguard safeguard) {
   CopyState& copy = bus.copy;
   const Node* const master = bus.myself().master;
   if (master == nullptr || !copy.is_ruled || master->predates_records() ||
@@ -112,13 +112,13 @@ bool wants_out(const BusContext& bus) {
   return !bus.myself().is_master() && bus.since(bus.copy.asked_out_ms) < kWishMs;
 }
 
-bool is_in_own_group(const BusContext& bus, const Node& node) {
-  return node.head().group == bus.myself().head().group;
+bool is_in_own_replica_set(const BusContext& bus, const Node& node) {
+  return node.head().replica_set == bus.myself().head().replica_set;
 }
 
 bool is_left_behind(const BusContext& bus) {
   return bus.copy.is_outdated && std::ranges::none_of(bus.members.others(), [&](const auto& node) {
-           return is_in_own_group(bus, *node);
+           return is_in_own_replica_set(bus, *node);
          });
 }
 

@@ -12,7 +12,7 @@ namespace cluster {
 // records of that, so nodes.conf never names the new group beside the data of the old one.
 // `outer`: the effects of the caller, which do not get these records; nullptr: nobody listens.
 // REQUIRES: all shards are held.
-void drop_group_data(Server& server, Effects* outer);
+void drop_replica_set_data(Server& server, Effects* outer);
 
 }  // namespace cluster
 }  // namespace cobnut

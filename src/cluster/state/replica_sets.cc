@@ -1,4 +1,4 @@
-#include "cluster/state/groups.h"
+#include "cluster/state/replica_sets.h"
 
 #include <unordered_map>
 
@@ -15,23 +15,22 @@ int64_t wanted_copies(const BusContext& bus) {
   return 1 + bus.settings.backup_count + bus.settings.async_backup_count;
 }
 
-std::vector<GroupCount> staying_groups(const BusContext& bus) {
+std::vector<ReplicaSet> staying_replica_sets(const BusContext& bus) {
   std::unordered_map<const Node*, int64_t> replicas;
   for (const auto& node : bus.members.all())
     if (node->master != nullptr && stays(*node)) replicas[node->master]++;
-  std::vector<GroupCount> groups;
+  std::vector<ReplicaSet> sets;
   for (const auto& node : bus.members.all())
-    if (node->is_master() && stays(*node)) groups.push_back({node.get(), 1 + replicas[node.get()]});
-  std::ranges::sort(groups, {}, [](const GroupCount& group) { return group.master->id.bytes(); });
-  return groups;
+    if (node->is_master() && stays(*node)) sets.push_back({node.get(), 1 + replicas[node.get()]});
+  std::ranges::sort(sets, {}, [](const ReplicaSet& set) { return set.master->id.bytes(); });
+  return sets;
 }
 
-std::vector<GroupCount> balancing_groups(const BusContext& bus) {
-  std::vector<GroupCount> groups = staying_groups(bus);
-  std::erase_if(groups, [](const GroupCount& group) {
-    return !group.master->shows(scaling_flag::kBalances);
-  });
-  return groups;
+std::vector<ReplicaSet> balancing_replica_sets(const BusContext& bus) {
+  std::vector<ReplicaSet> sets = staying_replica_sets(bus);
+  std::erase_if(sets,
+                [](const ReplicaSet& set) { return !set.master->shows(scaling_flag::kBalances); });
+  return sets;
 }
 
 bool needs_backed_takers(const BusContext& bus) {
@@ -39,9 +38,9 @@ bool needs_backed_takers(const BusContext& bus) {
 }
 
 // A master of an older version does not show the flag.
-bool is_backed(const BusContext& bus, const GroupCount& group) {
-  return group.copies > bus.settings.backup_count &&
-         (group.master->shows(scaling_flag::kBacked) || group.master->predates_records());
+bool is_backed(const BusContext& bus, const ReplicaSet& set) {
+  return set.copies > bus.settings.backup_count &&
+         (set.master->shows(scaling_flag::kBacked) || set.master->predates_records());
 }
 
 bool knows_all_roles(const BusContext& bus) {
