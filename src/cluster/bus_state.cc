@@ -353,8 +353,12 @@ void BusState::Parts::settle_data() {
 }
 
 void BusState::Parts::settle_serving(action::Serve serve) {
-  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
-  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                        // rule 5 of backups
+  // A lease ends before a successor can be elected (I24).
+  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());
+  // A deposed master serves nothing (rule 5 of backups).
+  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);
+  // A founder serves nothing until its first roster is settled (rule 5 of failover groups).
+  ASSERT(!bus.failover.is_untried() || serve.until_ms == 0);
   serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
 }
@@ -382,10 +386,11 @@ void BusState::step(const Input& input, Timestamp now, Actions* actions) {
   const uint64_t vote = bus.last_vote_epoch, promise = bus.copy.promise.epoch();
   const uint64_t config_epoch = bus.myself().config_epoch, current_epoch = bus.current_epoch;
   parts_->step(input);
-  ASSERT(actions->saves || bus.current_epoch <= current_epoch);         // I26
-  ASSERT(actions->saves || bus.last_vote_epoch <= vote);                // I26
-  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);  // I26
-  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);        // I26
+  // A new epoch, vote or promise is saved before a message can show it (I26).
+  ASSERT(actions->saves || bus.current_epoch <= current_epoch);
+  ASSERT(actions->saves || bus.last_vote_epoch <= vote);
+  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);
+  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);
   bus.actions = nullptr;
 }
 

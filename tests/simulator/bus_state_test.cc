@@ -125,19 +125,72 @@ TEST_CASE("bus: slow disks only delay an election") {
   CHECK(comes_to_serve(cluster, 3, 0, 10 * kT));
 }
 
+TEST_CASE("bus: a replica that was cut off from most voters waits before it asks for votes") {
+  SimulatedCluster cluster(4, 3);
+  cluster.kill(0);
+  for (const size_t voter : {1, 2}) cluster.cut(voter, 3, 3 * kT);
+  cluster.run_for(3 * kT);
+  CHECK(!comes_to_serve(cluster, 3, 0, 800));
+  CHECK(comes_to_serve(cluster, 3, 0, kT));
+}
+
+// Kills master 0, and holds back the votes for its replica 3 from the first request on. Returns the
+// epoch of that request, when the replica has won.
+uint64_t elect_with_late_votes(SimulatedCluster& cluster, int64_t delay_ms) {
+  const auto epoch = [&] { return cluster.cached_view(3)->current_epoch; };
+  const uint64_t before = epoch();
+  cluster.kill(0);
+  REQUIRE(cluster.run_until([&] { return epoch() > before; }, 10 * kT, 1));
+  const uint64_t first = epoch();
+  for (const size_t voter : {1, 2}) cluster.cut(voter, 3, delay_ms);
+  REQUIRE(comes_to_serve(cluster, 3, 0, 10 * kT));
+  return first;
+}
+
+TEST_CASE("bus: votes that take more than a quarter of the node timeout do not count") {
+  SimulatedCluster cluster(4, 3);
+  const uint64_t first = elect_with_late_votes(cluster, kT / 3);
+  CHECK(cluster.view(3).myself().config_epoch > first);
+}
+
+TEST_CASE("bus: the votes of an earlier attempt still count") {
+  SimulatedCluster cluster(4, 3, 1, {.node_timeout_ms = 2 * kT});
+  const uint64_t first = elect_with_late_votes(cluster, 400);
+  CHECK(cluster.view(3).current_epoch > first);
+  CHECK(cluster.view(3).myself().config_epoch == first);
+}
+
+// Gives master 1 a message of replica 3. Returns true if the master answers.
+bool is_answered(Network& network, BusMessage message) {
+  const std::string no_slots(kSlotMapBytes, '\0');
+  message.sender = network[3].id;
+  message.master = network[0].id;
+  message.slots = no_slots;
+  const LinkId link = network[1].process.state->new_link_id();
+  network.step(1, input::Accepted{link, network[3].ip, network[1].ip});
+  return !network.step(1, input::Received{link, &message}).sends.empty();
+}
+
+TEST_CASE("bus: a voter votes only against a master that has failed and is silent") {
+  SimulatedCluster cluster(4, 3, 1, {.node_timeout_ms = kT, .replica_no_failover = true});
+  const auto votes_in = [&](uint64_t epoch) {
+    return is_answered(cluster, {.type = MessageType::kVoteRequest, .current_epoch = epoch});
+  };
+  CHECK(!votes_in(9));
+  cluster.kill(0);
+  is_answered(cluster, {.type = MessageType::kFail, .data = cluster[0].id});
+  REQUIRE(cluster.view(1).find(cluster[0].id)->has(node_flag::kFailed));
+  CHECK(!votes_in(10));
+  cluster.run_for(kT + kT / 10);
+  CHECK(votes_in(11));
+}
+
 TEST_CASE("bus: a master that restarts remembers its vote") {
   SimulatedCluster cluster(4, 3);
-  const std::string no_slots(kSlotMapBytes, '\0');
   const auto votes_in = [&](uint64_t epoch) {
-    const BusMessage request = {.type = MessageType::kVoteRequest,
-                                .sender = cluster[3].id,
-                                .master = cluster[0].id,
-                                .current_epoch = epoch,
-                                .slots = no_slots,
-                                .message_flags = message_flag::kForced};
-    const LinkId link = cluster[1].process.state->new_link_id();
-    cluster.step(1, input::Accepted{link, cluster[3].ip, cluster[1].ip});
-    return !cluster.step(1, input::Received{link, &request}).sends.empty();
+    return is_answered(cluster, {.type = MessageType::kVoteRequest,
+                                 .current_epoch = epoch,
+                                 .message_flags = message_flag::kForced});
   };
   CHECK(votes_in(9));
   CHECK(!votes_in(9));

@@ -161,6 +161,7 @@ bool Campaign::is_our_turn(BusContext& bus) {
 }
 
 void Campaign::begin(BusContext& bus) {
+  ASSERT(!bus.is_loading);  // A member that loads is only a voter and a witness.
   epoch_ = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
   give_promise(bus, epoch_);
   // A master is a candidate in place of voting, so that no replica wins the same epoch.
@@ -216,8 +217,9 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
 }
 
 void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
-  ASSERT(stage_ == Stage::kAsks && candidacy_->epoch() == epoch_);  // rule 4
-  ASSERT(gives_up_ || waits_for_.empty());                          // rule 7
+  // The promises are for this epoch (rule 4), and none that is needed is missing (rule 7).
+  ASSERT(stage_ == Stage::kAsks && candidacy_->epoch() == epoch_);
+  ASSERT(gives_up_ || waits_for_.empty());
   Node& myself = bus.myself();
   if (!myself.is_master() && bus.current_epoch != epoch_) return retry_soon(bus, kOvertakenMs);
   if (gives_up_)
@@ -255,7 +257,7 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMes
   } else {  // it has promised this epoch to another candidate, or a later one
     if (message.promise > bus.current_epoch) {
       bus.current_epoch = message.promise;
-      bus.changed();  // I26
+      bus.changed();  // The epoch is saved before a message shows it (I26).
     }
     retry_soon(bus, kOvertakenMs);
   }

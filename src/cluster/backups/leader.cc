@@ -104,9 +104,11 @@ void Leader::begin_anew(BusContext& bus) {
 
 void Leader::write(BusContext& bus, Roster roster, bool is_first) {
   CopyState& copy = bus.copy;
-  ASSERT(bus.myself().is_master() && !roster.lists.empty());  // rule 2
-  ASSERT(is_first || !copy.is_deposed());                     // rule 9
-  ASSERT(is_first || roster.version.epoch == copy.term);      // rule 8
+  // Only a master writes rosters (rule 2). A deposed master must first win a new term (rule 9), and
+  // only the first roster of a term changes the epoch (rule 8).
+  ASSERT(bus.myself().is_master() && !roster.lists.empty());
+  ASSERT(is_first || !copy.is_deposed());
+  ASSERT(is_first || roster.version.epoch == copy.term);
   bus.note(describe(roster));
   if (is_first) {
     *this = {};

@@ -183,7 +183,8 @@ void OwnCopy::renew_gate(BusContext& bus) {
 
   Gate gate = {copy.gate.number, copy.is_ruled, copy.is_ruled ? open_epoch(bus) : 0, saved,
                wanted,           token_};
-  DEBUG_ASSERT(gate.epoch == 0 || gate.epoch >= copy.promise.epoch());  // I29
+  // The gate never opens for a master from before the promise (I29).
+  DEBUG_ASSERT(gate.epoch == 0 || gate.epoch >= copy.promise.epoch());
   if (!bus.can_save || (gate == copy.gate && copy.needed_gate <= gate.number)) return;
   gate.number++;
   bus.actions->gate = copy.gate = gate;

@@ -58,7 +58,7 @@ bool counts_as_copy(const BusContext& bus) {
 }
 
 bool give_promise(BusContext& bus, uint64_t epoch) {
-  ASSERT(bus.can_save);  // I26
+  ASSERT(bus.can_save);  // The promise must reach the disk (I26).
   if (!bus.copy.promise.give(epoch)) return false;
   bus.copy.is_ruled = true;
   bus.current_epoch = std::max(bus.current_epoch, epoch);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/founder.h"
 #include "cluster/failover/group_status.h"
@@ -34,6 +35,7 @@ bool is_stage_on_disk(const BusContext& bus) {
 
 void enter_group(BusContext& bus, MembershipRecord membership) {
   FailoverState& state = bus.failover;
+  ASSERT(!state.is_formed() && membership.is_formed());  // An id belongs to one group for ever.
   state.membership = std::move(membership);
   state.formed_ms = bus.now_ms;
   state.was_member = state.wants_to_found = false;
@@ -44,6 +46,7 @@ void enter_group(BusContext& bus, MembershipRecord membership) {
 
 // The rules of backups write the first roster in the same step.
 void found_group(BusContext& bus, const NodeId& group, NodeIds members, NodeIds replaced) {
+  ASSERT(contains(members, bus.myself().id));  // The founder is a member (rules 5 and 10).
   std::sort(members.begin(), members.end());
   bus.note("This node founds failover group " + group.text() + " with " + joined(members));
   enter_group(
@@ -55,6 +58,10 @@ void found_group(BusContext& bus, const NodeId& group, NodeIds members, NodeIds 
 
 // The gate stays closed until the master has told its epoch.
 void join_group(BusContext& bus, const Peer& member) {
+  // A server gives up its keys only for a group that it has accepted on disk (rule 5).
+  const MembershipRecord& own = bus.failover.membership;
+  ASSERT(own.stage == FormingStage::kAccepts && member.report.membership.is_in(own.group));
+  ASSERT(is_stage_on_disk(bus));
   bus.note("This node joins the failover group of " + member.label());
   enter_group(bus, member.report.membership);
   bus.failover.membership.stage = FormingStage::kFormed;
@@ -67,6 +74,7 @@ void join_group(BusContext& bus, const Peer& member) {
 // The node keeps its data. Under its new id it is a stranger to the old members, so none of its
 // answers counts for them any more.
 void leave_group(BusContext& bus) {
+  ASSERT(bus.failover.is_formed());
   Node& myself = bus.myself();
   make_master(bus, myself);
   bus.slots.hand_over(myself, nullptr);
@@ -152,6 +160,7 @@ Status take_replicaof(BusContext& bus, const admin_request::ReplicaOf& request) 
 }
 
 Status found_group_alone(BusContext& bus) {
+  ASSERT(bus.failover.is_formed());
   if (bus.settings.failover.only_votes) return Error{"This member only votes, and holds no keys"};
   if (bus.failover.membership.members.lists.back() == NodeIds{bus.myself().id} &&
       bus.myself().has_slots())
@@ -180,6 +189,7 @@ Status found_group_alone(BusContext& bus) {
 }
 
 void Forming::advance(BusContext& bus) {
+  ASSERT(!bus.is_loading);  // Rules 6, 7 and 9 need to know whether this server has keys.
   if (!bus.can_save) {
     obstacle_ = "This server cannot save its cluster-config-file";
     return;
@@ -194,6 +204,7 @@ void Forming::advance(BusContext& bus) {
   if (bus.failover.is_untried() && (bus.copy.has_settled || !bus.myself().is_master()))
     set_stage(bus, FormingStage::kFormed, own.group);
   if (should_start_over(bus)) {
+    ASSERT(!bus.replication.has_keys || bus.failover.is_untried());  // No write is lost (rule 9).
     bus.warn("The group has no master, and no write to lose. So the peers form a new group");
     leave_group(bus);
   }

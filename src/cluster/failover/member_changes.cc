@@ -117,6 +117,7 @@ Node& node_of_group(BusContext& bus, const NodeId& id) {
 }
 
 void adopt_member_lists(BusContext& bus) {
+  ASSERT(bus.failover.is_formed());  // Only a formed group has lists.
   FailoverState& state = bus.failover;
   MemberLists& members = state.membership.members;
   const auto adopt = [&](const MemberLists& shown) {
@@ -136,6 +137,7 @@ void adopt_member_lists(BusContext& bus) {
 
 // A loading node knows no roster, so it cannot tell which nodes that needs.
 void update_table(BusContext& bus) {
+  ASSERT(bus.failover.is_formed());
   const NodeIds needed = needed_nodes(bus);
   for (const NodeId& id : needed) node_of_group(bus, id);
   for (const Peer& peer : bus.failover.peers) {
@@ -169,6 +171,7 @@ NodeIds wanted_members(const BusContext& bus) {
   const auto answering = static_cast<size_t>(std::ranges::count_if(wanted, answers));
   const bool keeps_lease = answering >= majority_of(wanted.size());
   if (!keeps_lease || !is_heard_by_most(bus)) wanted = unchanged;
+  ASSERT(contains(wanted, bus.myself().id));  // Only a successor removes a master (rule 8).
   std::sort(wanted.begin(), wanted.end());
   return wanted;
 }

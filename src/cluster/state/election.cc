@@ -84,7 +84,8 @@ void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
   const std::string subject =
       candidate.label() + " in epoch " + std::to_string(request.current_epoch);
   if (!reason.empty()) return bus.note("No vote for " + subject + ": " + std::string(reason));
-  ASSERT(bus.can_save);  // I26
+  ASSERT(bus.can_save);                                 // The vote must reach the disk (I26).
+  ASSERT(request.current_epoch > bus.last_vote_epoch);  // A voter votes once in an epoch.
   bus.note("Voting for " + subject);
   bus.last_vote_epoch = request.current_epoch;
   bus.changed();
@@ -149,7 +150,7 @@ bool Election::is_our_turn(BusContext& bus) {
 }
 
 void Election::ask(BusContext& bus, bool is_forced) {
-  ASSERT(bus.can_save);  // I26
+  ASSERT(bus.can_save);  // The new epoch must reach the disk (I26).
   if (attempts_.size() == kAttemptsMax) {
     bus.note("Failover attempt expired: epoch " + std::to_string(attempts_.front().epoch) +
              " brought " + std::to_string(attempts_.front().voters.size()) + " of " +
