@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t kAskAgainMs = 200;
 constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
-constexpr int64_t kBackOffMax = 8;  // times these pauses
+constexpr int64_t kBackOffMax = 8;  // The pauses stop growing after this many attempts.
 constexpr int64_t kPauseTurnsMax = 8;
 
 // Returns the pause that follows the given number of attempts. `first_ms` follows the first one.
@@ -45,8 +45,9 @@ bool lacks_leader(const BusContext& bus) {
   return myself.master->is_failed() && most_miss_master(bus);
 }
 
-// Whether this master has paused for CLUSTER FAILOVER, and a living replica can win the epoch that
-// both have promised. An election of the master would undo that win, however slowly it comes.
+// Returns true if this master has paused for CLUSTER FAILOVER, and a living replica can win the
+// epoch that both have promised. An election of the master would undo that win, however slowly it
+// comes.
 bool awaits_successor(const BusContext& bus, uint64_t own_attempt) {
   const uint64_t promised = bus.copy.promise.epoch();
   if (!bus.paused_offset || promised == own_attempt || promised <= bus.copy.term) return false;
@@ -133,7 +134,7 @@ bool Campaign::is_alone_with_nothing(const BusContext& bus) {
          bus.since(bus.unknown_owner_ms) > bus.timeout_ms();
 }
 
-// It never tries while a living copy has newer data, because it could not win.
+// A copy never tries while a living copy has newer data, because it could not win.
 bool Campaign::is_our_turn(BusContext& bus) {
   if (awaits_successor(bus, epoch_)) return false;
   const Node& myself = bus.myself();

@@ -1,9 +1,9 @@
-// This node as a candidate in a replica set with backups. It collects the promises of copies and
-// witnesses. Then a replica asks for votes, and a deposed master goes on without them. The bus
-// thread.
+// Runs this node's candidacy in a replica set with backups. The candidate collects the promises of
+// copies and witnesses. Then a replica asks for votes, and a deposed master goes on without them.
+// The bus thread.
 //
-// Only rule.h decides whether it may win. All that is decided here is when to try, so that the
-// copies of a replica set do not get in each other's way.
+// Only rule.h decides whether the candidate may win. This class decides when to try, so that the
+// copies do not get in each other's way.
 #pragma once
 
 #include <optional>
@@ -15,19 +15,24 @@ namespace cobnut::cluster {
 
 class Campaign {
  public:
-  // In each step. `is_ordered`: CLUSTER FAILOVER wants an election now.
+  // Begins, continues or ends an attempt. It is called after each tick and each change.
+  // `is_ordered` means that CLUSTER FAILOVER wants an election now.
   void advance(BusContext& bus, Election& election, Leader& leader, bool is_ordered);
   void take_reply(BusContext& bus, const NodeId& sender, const BackupMessage& message);
-  void back_off(BusContext& bus);  // it leaves the election to another candidate for a while
+  // Leaves the election to another candidate for a while.
+  void back_off(BusContext& bus);
 
-  // Whether the votes that it has asked for are to count although the master lives.
+  // Returns true if the votes that this node has asked for count although its master is alive.
   bool is_forced() const { return stage_ == Stage::kVotes && is_forced_; }
+  // Returns true if this node has asked for the votes of `epoch` with all the promises that it
+  // needs.
   bool wins_by_rule(uint64_t epoch) const {
     return stage_ == Stage::kVotes && epoch == epoch_ && !gives_up_;
   }
   const NodeIds& waits_for() const { return waits_for_; }
 
  private:
+  // An attempt waits for its turn, stops replication, asks for promises, and then asks for votes.
   enum class Stage : uint8_t { kWaits, kStopsData, kAsks, kVotes };
 
   bool is_our_turn(BusContext& bus);
@@ -44,12 +49,13 @@ class Campaign {
   int64_t attempts_ = 0;
   NodeIds waits_for_;
 
-  // -- the current attempt
+  // -- These fields belong to the current attempt.
   uint64_t epoch_ = 0;
   std::optional<Candidacy> candidacy_;
   int64_t asked_first_ms_ = kNever, asked_ms_ = kNever, retry_ms_ = kForever;
-  bool is_outdated_ = false;         // a witness knows a newer roster
-  bool gives_up_ = false;            // failover-after has passed, so it does without promises
+  bool is_outdated_ = false;  // A witness knows a newer roster than this node's.
+  // failover-after has passed, so the candidate does without the missing promises.
+  bool gives_up_ = false;
   bool has_deposed_master_ = false;  // The master has promised this epoch while it loads its data.
   bool is_forced_ = false;
 };

@@ -1,5 +1,5 @@
-// This node as a copy of its replica set's data, and as a witness for all replica sets. It is a
-// part of BusContext, and the bus thread owns it.
+// Holds this node's state as a copy of its replica set's data, and as a witness for all replica
+// sets. It is a part of BusContext, and the bus thread owns it.
 #pragma once
 
 #include <deque>
@@ -12,44 +12,53 @@
 namespace cobnut::cluster {
 
 struct CopyState {
-  // -- nodes.conf has these while the replica set is ruled
-  bool is_ruled = false;  // the replica set has backups, so the rule holds for it
-  NodeId replica_set;     // whose data the trust is about
+  // -- nodes.conf keeps these four while `is_ruled` is true.
+  bool is_ruled = false;  // The replica set has backups, so the rules of README.md apply to it.
+  NodeId replica_set;     // The trust is about the data of this replica set.
   Promise promise;
+  // The next start may trust the data this far, if the process crashes now.
   Trust trust_after_crash = Trust::kNone;
 
-  Trust trust = Trust::kNone;
-  std::shared_ptr<const Roster> roster;  // the newest of this replica set; nullptr: there is none
+  Trust trust = Trust::kNone;  // The data in memory can be trusted this far.
+  // This is the newest roster of this replica set, or nullptr.
+  std::shared_ptr<const Roster> roster;
 
-  // -- a master
-  uint64_t term = 0;            // the epoch of the rosters that this process writes; 0: none
-  bool has_won_term = false;    // by the rule, so its data have every acknowledged write
-  bool has_settled = false;     // A roster of this term has been settled.
-  int64_t deposed_ms = kNever;  // since then it serves nothing, until it is elected again
-  bool is_outdated = false;     // and a witness knows a later master of its replica set
+  // -- A master uses these fields.
+  // This process writes its rosters in this epoch. It is 0 if it has written none.
+  uint64_t term = 0;
+  // This master won its term with all needed promises, so its data have every acknowledged write.
+  bool has_won_term = false;
+  bool has_settled = false;  // A roster of this term has been settled (see Leader::is_settled).
+  // This master has served nothing since this time, and must be elected again.
+  int64_t deposed_ms = kNever;
+  // This master is deposed, and a witness knows a later master of its replica set.
+  bool is_outdated = false;
   bool is_deposed() const { return deposed_ms != kNever; }
 
-  // -- a replica
-  int64_t asked_out_ms = kNever;  // when it last wanted to leave its replica set
+  // -- A replica uses this field.
+  int64_t asked_out_ms = kNever;  // This replica last asked at this time to leave its replica set.
 
   struct Status {
     BackupMessage message;
     int64_t heard_ms;
   };
-  std::map<NodeId, Status> statuses;  // from the other nodes in the replica set
+  std::map<NodeId, Status>
+      statuses;  // Holds the last status of each other node in the replica set.
 
-  Gate gate;                 // the last one that replication was given
-  uint64_t needed_gate = 0;  // what this node has promised holds from this gate on
-  // Messages of this node to itself, each with the gate after which it may be read. So it hears of
-  // its own promises no sooner than others would.
+  Gate gate;  // This is the last gate that replication was given.
+  // This node's promises hold in replication from the gate with this number on.
+  uint64_t needed_gate = 0;
+  // Holds the messages of this node to itself, each with the number of the gate after which it may
+  // be read. So the node hears of its own promises no sooner than others would.
   std::deque<std::pair<uint64_t, BackupMessage>> own_messages;
-  int64_t fast_ticks_since_ms = kNever;  // ticks come often for a while after this time
+  int64_t fast_ticks_since_ms = kNever;  // Ticks come more often for a while after this time.
 };
 
+// Holds what this node knows as a witness of one replica set.
 struct WitnessedReplicaSet {
   Witness witness;
-  bool has_backups = false;  // by the roster that it knows
-  NodeId allowed;            // the candidate that has its promise; it is lost in a restart
+  bool has_backups = false;  // The newest roster that the witness knows has backups.
+  NodeId allowed;  // This candidate has the witness's promise. A restart forgets who it was.
 };
 
 }  // namespace cobnut::cluster

@@ -1,4 +1,4 @@
-// What the bus and this server's replication tell each other about backups. Plain data.
+// Defines what the bus and this server's replication tell each other about backups. Plain data.
 #pragma once
 
 #include <memory>
@@ -11,47 +11,53 @@
 
 namespace cobnut::cluster {
 
-// What replication may do. A gate takes effect when nodes.conf has all that it rests on.
+// Says what replication may do. A gate takes effect when nodes.conf has everything that it rests
+// on.
 struct Gate {
-  uint64_t number = 0;    // rises with each gate
-  bool is_ruled = false;  // false: there are no backups, and replication runs freely
+  uint64_t number = 0;    // It rises with each gate.
+  bool is_ruled = false;  // If it is false, there are no backups, and replication runs freely.
   // A replica follows its master, and acknowledges the stream up to rosters of this epoch. A master
-  // answers writes in this epoch. 0: the gate is closed, and the data stand still (I29).
+  // acknowledges writes in this epoch. With 0 the gate is closed, and the data do not change (I29).
   uint64_t epoch = 0;
-  // Acknowledgements must suit both (I30): the trust that nodes.conf has, and the one it will get.
+  // `saved` is the trust that nodes.conf has, and `wanted` the one that it will get. A copy
+  // acknowledges only what fits both (I30).
   Trust saved = Trust::kNone, wanted = Trust::kNone;
-  // A replica that is not whole gives this word to its master, which writes it into the stream. The
-  // replica is whole when the word comes back.
+  // A replica that may have lost writes gives this word to its master, which writes it into the
+  // stream. When the word comes back, the replica has caught up.
   std::string token;
   bool operator==(const Gate&) const = default;
 };
 
-// A replica, as its master sees it.
+// Describes a replica as its master sees it.
 struct PeerInfo {
   NodeId id;
   bool is_linked = false;
   bool is_caught_up = false;
-  int64_t late_ms = 0;  // it may lack what the master has written for so long
+  // The replica may lack what the master has written in the last so many milliseconds.
+  int64_t late_ms = 0;
   uint64_t behind_bytes = 0;
 };
 
+// Replication reports this to the bus with each tick.
 struct CopyInfo {
-  std::shared_ptr<const Roster> roster;     // the newest in the data; nullptr: there is none
-  std::optional<uint64_t> offset;           // the replication offset; nothing: it is not known
-  std::string tokens;                       // those that the stream has brought
-  std::shared_ptr<const SlotRecord> slots;  // nullptr: the data have none
-  uint64_t loads = 0;                       // how often a file or a snapshot has replaced the data
-  uint64_t slot_writes_answered = 0;        // the last action::WriteSlots that is acknowledged
+  std::shared_ptr<const Roster> roster;  // This is the newest roster in the data, or nullptr.
+  std::optional<uint64_t> offset;        // This is the replication offset, if it is known.
+  std::string tokens;                    // The stream has brought these tokens (see Gate::token).
+  std::shared_ptr<const SlotRecord> slots;  // This is the slot record in the data, or nullptr.
+  uint64_t loads = 0;  // Counts how often a file or a snapshot has replaced the data.
+  // This is the number of the last action::WriteSlots that is acknowledged.
+  uint64_t slot_writes_answered = 0;
 
-  uint64_t gate = 0;             // the number of the one in force
-  bool is_still = false;         // it is closed, and the data will not change
-  Trust offered = Trust::kNone;  // what the AOF can keep through a crash
-  Trust secured = Trust::kNone;  // what the disk has of all that was acknowledged
+  uint64_t gate = 0;      // This is the number of the gate in force.
+  bool is_still = false;  // The gate is closed, and the data will not change.
+  // The AOF, as it is configured, can keep this trust through a crash.
+  Trust offered = Trust::kNone;
+  Trust secured = Trust::kNone;  // The disk has enough of the acknowledged writes for this trust.
 
-  // -- on a master that has written `roster`
+  // -- These are set on a master that has written `roster`.
   StreamPosition roster_position = 0;
   Acknowledgements acks;
-  std::vector<PeerInfo> peers;  // also without a roster
+  std::vector<PeerInfo> peers;  // Lists the replicas. It is also set without a roster.
 };
 
 }  // namespace cobnut::cluster

@@ -39,7 +39,8 @@ std::vector<CopyList> first_lists_of_members(const BusContext& bus) {
   return lists;
 }
 
-// A master that starts without data waits for the replicas in its table. So no other may be a copy.
+// A master that starts without data waits only for the replicas in its table. So no other node may
+// be a copy.
 bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
   const Node* const node = bus.members.find(peer.id.bytes());
   return peer.is_linked && node != nullptr && node->master == &bus.myself();
@@ -63,7 +64,8 @@ std::vector<CopyList> first_lists(const BusContext& bus) {
   return first_lists_of_replicas(bus);
 }
 
-// It could take no part in an election, also if its replication link still works.
+// Returns true if the copy could take no part in an election, even if its replication link still
+// works.
 bool is_dead(const BusContext& bus, const NodeId& copy) {
   const Node* const node = bus.members.find(copy.bytes());
   return node != nullptr && node->is_failed() && !fresh_status(bus, copy);

@@ -1,5 +1,5 @@
-// This node as a master with backups: it writes the rosters of its replica set, and tells the
-// witnesses. The bus thread.
+// Acts for this node while it is a master with backups. It writes the rosters of its replica set,
+// and tells the witnesses about them. The bus thread.
 //
 // It writes one roster at a time. The next one waits until replication reports the position of the
 // last one.
@@ -13,17 +13,23 @@ namespace cobnut::cluster {
 
 class Leader {
  public:
-  // The first roster of an epoch that this node has won by the rule.
+  // Writes the first roster of an epoch that this node has won with all needed promises.
   void begin_term(BusContext& bus, uint64_t epoch);
-  // The first roster without an election: the replica set has had no backups, or what its copies
-  // have is given up.
+  // Writes a first roster without an election. Either the replica set has had no backups so far, or
+  // the writes that its other copies have are given up.
   void begin_anew(BusContext& bus);
-  void end(BusContext& bus);  // this node is a replica now
+  // Ends the term, because this node has become a replica.
+  void end(BusContext& bus);
 
-  void advance(BusContext& bus);  // in each step of a master
+  // Changes the roster, or deposes this master, if that is due. A master calls it after each tick
+  // and each change.
+  void advance(BusContext& bus);
+  // Takes a witness's reply to the news of a roster.
   void take_stored(BusContext& bus, const NodeId& witness, const BackupMessage& message);
+  // Returns true if no change is under way, and a write quorum of the copies and a majority of any
+  // witnesses have the newest roster.
   bool is_settled(const BusContext& bus) const;
-  // Whether this replica has asked to go, and the roster in force does without it.
+  // Returns true if the replica has asked to leave, and the settled roster does without it.
   bool lets_go(const BusContext& bus, const NodeId& replica) const;
 
  private:
@@ -34,10 +40,12 @@ class Leader {
   CopyList wanted_list(const BusContext& bus) const;
   bool is_late(const BusContext& bus, const NodeId& copy) const;
 
-  std::optional<RosterRound> round_;  // nothing: the newest roster is not in the stream yet
-  NodeIds refused_by_;                // witnesses that have promised a later epoch
+  // It has no value until the newest roster is in the replication stream.
+  std::optional<RosterRound> round_;
+  NodeIds refused_by_;  // These witnesses have promised a later epoch.
   int64_t began_ms_ = kNever, told_ms_ = kNever;
-  int64_t ignored_ms_ = kNever;  // since then a replica has a later promise than this master
+  // Since this time, a replica has shown a promise of a later epoch than this master's.
+  int64_t ignored_ms_ = kNever;
 };
 
 }  // namespace cobnut::cluster

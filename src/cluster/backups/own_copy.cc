@@ -17,7 +17,8 @@ bool has_plain_master(const BusContext& bus) {
          (status != nullptr && status->role == BackupMessage::Role::kPlainMaster);
 }
 
-// The epoch of the master that this node is or follows, if its promise allows that. Else 0.
+// Returns the epoch of the master that this node is or follows, or 0 if its promise forbids that
+// epoch.
 uint64_t open_epoch(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   const Node* const master = bus.myself().master;

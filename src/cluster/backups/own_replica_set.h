@@ -1,54 +1,59 @@
-// What the rules of backups ask about this node's replica set, and how they send messages. The bus
-// thread.
+// Provides what the rules of backups share: questions about this node and its replica set,
+// promises, and the sending of messages. The bus thread.
 #pragma once
 
 #include "cluster/state/context.h"
 
 namespace cobnut::cluster {
 
-// ---- this node
+// ---- This node
 
-// Whether its replica set has backups, or will have them as soon as it has slots.
+// Returns true if this replica set has backups, or will have them as soon as it has slots.
 bool has_backup_option(const BusContext& bus);
 DataVersion own_data_version(const BusContext& bus);
-// Whether the promise of this node holds in replication, so that own_data_version() is final (I29).
+// Returns true if replication has stopped for this node's promise, so that own_data_version() is
+// final (I29).
 bool stands_still(const BusContext& bus);
 // Returns true if this replica has synced and, with backups, is caught up and in the roster.
 bool counts_as_copy(const BusContext& bus);
-// Promises an epoch to a candidate, which may be this node. False: it has promised that before.
+// Promises an epoch to a candidate, which may be this node. Returns false if this node has already
+// promised that epoch or a later one.
 bool give_promise(BusContext& bus, uint64_t epoch);
-// This master serves nothing until it is elected again.
+// Makes this master serve nothing until it is elected again.
 void depose(BusContext& bus, Bytes why);
-// Replication gets a new gate in this step. Returns its number.
+// Makes sure that replication gets a new gate in this step. Returns the number of that gate.
 uint64_t need_gate(BusContext& bus);
-// A step of a roster or an election has begun, so the next ticks come soon.
+// Makes the next ticks come soon, because a change of the roster or an election is under way.
 void tick_fast(BusContext& bus);
-// What a slow disk adds to each step of an election in a failover group.
+// Returns what a slow disk adds to each step of an election. It is 0 in a cluster.
 int64_t step_ms(const BusContext& bus);
-// So long a candidate has for its election before other copies begin theirs.
+// Returns how long a candidate has for its election before other copies begin theirs.
 int64_t turn_ms(const BusContext& bus);
 
-// Whether this replica may follow another replica set or drop its keys. If it is a copy, that takes
-// a roster without it, and this call asks its master for one. Call it each second until it is true.
+// Returns true if this replica may follow another replica set or drop its keys. With backups, its
+// master must first write a roster without it, and this call asks for that. Call it each second
+// until it returns true.
 bool may_leave_replica_set(BusContext& bus, Safeguard safeguard = Safeguard::kReleaseBeforeJoining);
+// Returns true if this replica has lately asked to be taken off the roster.
 bool wants_out(const BusContext& bus);
 
-// ---- the others
+// ---- The other nodes
 
 bool is_in_own_replica_set(const BusContext& bus, const Node& node);
-// This master was replaced, and its successors have given all slots away and left the replica set.
-// So its data count for nothing.
+// Returns true if this master was replaced, and its successors have given all slots away and left
+// the replica set. Its data then count for nothing.
 bool is_left_behind(const BusContext& bus);
-const BackupMessage* last_status(const BusContext& bus,
-                                 const NodeId& id);  // nullptr: there was none
-const BackupMessage* fresh_status(const BusContext& bus,
-                                  const NodeId& id);  // at most a node timeout old
-// The nodes of the roster that CLUSTER FORGET has named. They will never return.
+// Returns the last status that the node has sent, or nullptr.
+const BackupMessage* last_status(const BusContext& bus, const NodeId& id);
+// Returns the node's last status if that is younger than the node timeout, or nullptr.
+const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id);
+// Returns the nodes of the roster that CLUSTER FORGET has named. They will never return.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster);
-// Whether enough copies have said since then that they still follow this master.
+// Returns true if enough copies have said since `since_ms` that they still follow this master.
 bool is_vouched_for(const BusContext& bus, int64_t since_ms);
 
-// It is lost if the node is unknown, has no open link, or is no Cobnut node.
+// Sends a message to a node, which may be this one. The message is lost if the node is unknown, has
+// no open link, or does not run Cobnut.
 void send_backup_message(BusContext& bus, const NodeId& to, const BackupMessage& message);
 
 }  // namespace cobnut::cluster

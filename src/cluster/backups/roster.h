@@ -20,12 +20,14 @@ inline void add_once(NodeIds& ids, const NodeId& id) {
   if (!contains(ids, id)) ids.push_back(id);
 }
 
+// Describes one in-sync replica set.
 struct CopyList {
-  NodeIds copies;  // the master is one of them; never empty
+  NodeIds copies;  // The master is one of the copies, so the list is never empty.
   size_t backup_count = 0;
-  NodeIds witnesses;  // empty: only the copies can agree to a change
+  NodeIds witnesses;  // If there are none, only the copies can agree to a change.
 
-  // A short list has fewer backups than it should.
+  // Returns how many replicas must have a write. That is less than `backup_count` if the list is
+  // too short.
   size_t backups() const { return std::min(backup_count, copies.size() - 1); }
   bool has_witnesses() const { return backup_count > 0 && !witnesses.empty(); }
   bool are_most_witnesses(const NodeIds& some) const;
@@ -33,36 +35,46 @@ struct CopyList {
 };
 
 struct RosterVersion {
-  uint64_t epoch = 0;   // in which its master was elected
-  uint64_t serial = 0;  // rises with each roster of that master; 0: there is no roster
+  uint64_t epoch = 0;  // The master that wrote the roster was elected in this epoch.
+  uint64_t serial =
+      0;  // It rises with each roster of that master. 0 means that there is no roster.
   // NOLINTNEXTLINE(modernize-use-nullptr): a false alarm
   auto operator<=>(const RosterVersion&) const = default;
 };
 
 struct Roster {
-  static constexpr Bytes kRecordName = "roster";  // among the group records
+  // The roster is the group record with this name (server_state/group_records.h).
+  static constexpr Bytes kRecordName = "roster";
   static constexpr size_t kListsMax = 64;
 
   RosterVersion version;
   NodeId replica_set, master;
-  std::vector<CopyList> lists;  // the newest is the last. The others stay until all agree to it
+  // The newest list is the last. The older ones stay until all lists have agreed to the change.
+  std::vector<CopyList> lists;
 
-  bool has_backups() const;  // a list has a backup-count
-  NodeIds copies() const;    // every node that is in one of the lists
+  // Returns true if any list has a backup-count above 0.
+  bool has_backups() const;
+  // Returns every node that is a copy in one of the lists.
+  NodeIds copies() const;
   NodeIds witnesses() const;
 
-  // The rosters that may follow this one.
-  Roster with_list(CopyList list) const;  // a change begins
-  Roster with_last_list() const;          // it ends
+  // Returns the next roster, which begins a change to `list`.
+  Roster with_list(CopyList list) const;
+  // Returns the next roster, which ends the change.
+  Roster with_last_list() const;
+  // Returns the first roster of the winner of `epoch`. It has the same lists.
   Roster of_winner(const NodeId& winner, uint64_t epoch) const;
-  // The same roster without nodes that will never return. Lists without a copy are left out.
+  // Returns this roster without nodes that will never return. Lists without a copy are left out.
   Roster without(const NodeIds& gone) const;
 };
 
-// "epoch serial replica-set master list...". A list is "backup-count:copy,copy:witness,witness".
+// The text is "epoch serial replica-set master list...". A list is
+// "backup-count:copy,copy:witness,witness".
 std::string write_roster(const Roster& roster);
 std::optional<Roster> read_roster(Bytes text);
-std::string joined(const NodeIds& ids);   // between commas
-bool read_ids(Bytes text, NodeIds* ids);  // Reads such a text. Returns false if it is malformed.
+// Returns the ids with commas between them.
+std::string joined(const NodeIds& ids);
+// Reads a text that joined() has made. Returns false if it is malformed.
+bool read_ids(Bytes text, NodeIds* ids);
 
 }  // namespace cobnut::cluster

@@ -1,8 +1,9 @@
-// The rule by which no answered write is lost, as small classes without clocks, messages or disks.
-// README.md numbers its parts. The bus runs these classes, and so do the random walks of the tests.
+// Implements the rule by which no acknowledged write is lost, as small classes without clocks,
+// messages or disks. README.md numbers its parts. The bus runs these classes, and so do the random
+// walks of the tests.
 //
-// The idea: b + 1 copies have each answered write, and a candidate asks all but b. So it meets one
-// that has the write, and it may not win against newer data.
+// With b backups, b + 1 copies have each acknowledged write, and a candidate asks all copies except
+// b. So it meets one that has the write, and it may not win against newer data.
 #pragma once
 
 #include <cstdint>
@@ -13,28 +14,30 @@
 
 namespace cobnut::cluster {
 
-// A position in the stream of one master. The position of a change is the one right after it.
+// Names a position in the replication stream of one master. The position of a change is the one
+// right after it.
 using StreamPosition = uint64_t;
 
 // ---- a copy
 
-// How much of what a copy has acknowledged is in its data.
+// Says how much of what a copy has acknowledged is still in its data.
 enum class Trust : uint8_t {
-  kNone,       // they may be older than a roster that it has acknowledged, so they count as empty
-  kBeginning,  // all up to its newest roster, but perhaps not the end
-  kAll,
+  // The data may be older than a roster that the copy has acknowledged, so they count as empty.
+  kNone,
+  kBeginning,  // The data have everything up to their newest roster, but perhaps not the end.
+  kAll,        // The data have everything that the copy has acknowledged.
 };
 
-// Whether a copy may acknowledge a position, if its data are to have this trust after a crash.
-// `roster`: the position of the newest roster up to there.
+// Returns true if a copy may acknowledge `position`, given that its data must deserve the trust
+// `after_crash` after a crash. `roster` is the position of the newest roster up to there.
 bool may_acknowledge(Trust after_crash, StreamPosition position, StreamPosition roster,
                      StreamPosition on_disk);
 
-// What a copy shows of its data.
+// Describes a copy's data, so that a candidate can compare them with its own.
 struct DataVersion {
-  RosterVersion roster;  // the newest in them
+  RosterVersion roster;  // This is the version of the newest roster in the data.
   uint64_t offset = 0;
-  bool is_whole = false;
+  bool is_whole = false;  // The copy still has everything that it has acknowledged.
 
   static DataVersion of(Trust trust, RosterVersion roster, uint64_t offset);
   bool is_empty() const { return roster.serial == 0; }
@@ -44,15 +47,17 @@ struct DataVersion {
   bool operator==(const DataVersion&) const = default;
 };
 
-// To promise an epoch means to acknowledge nothing more to a master that was elected before it. It
-// is on disk before anybody hears of it.
+// A node that promises an epoch acknowledges nothing more to a master that was elected before that
+// epoch. The promise is on disk before any other node hears of it.
 class Promise {
  public:
   explicit Promise(uint64_t epoch = 0) : epoch_(epoch) {}
   uint64_t epoch() const { return epoch_; }
 
-  bool give(uint64_t epoch);  // false: it has promised this epoch before, or a later one
-  // False: it may not follow a master of this epoch. To follow one is to promise its epoch.
+  // Promises the epoch. Returns false if this epoch or a later one was promised before.
+  bool give(uint64_t epoch);
+  // Promises the epoch of a master in order to follow it. Returns false if a later epoch was
+  // promised.
   bool follow(uint64_t epoch);
 
  private:
@@ -61,22 +66,24 @@ class Promise {
 
 // ---- a master
 
-// How far each copy has the stream of one master, in one epoch. The master is one of them.
+// Records how far each copy has the stream of one master, in one epoch. The master is one of the
+// copies.
 class Acknowledgements {
  public:
   void take(const NodeId& copy, StreamPosition position);
   StreamPosition of(const NodeId& copy) const;
-  // Up to there enough copies of the list have the stream. While its backup-count is 0, that takes
-  // all of them.
+  // Returns the position up to which enough copies of the list have the stream. If the list's
+  // backup-count is 0, that takes all of its copies.
   StreamPosition reach(const CopyList& list) const;
-  // Up to there the master may answer. It answers nothing before the first roster of its epoch.
+  // Returns the position up to which the master may acknowledge writes. That is 0 until enough
+  // copies have the first roster of its epoch.
   StreamPosition answerable(const Roster& newest, StreamPosition first_roster) const;
 
  private:
   std::vector<std::pair<NodeId, StreamPosition>> positions_;
 };
 
-// The newest roster of a master, and the witnesses that have it.
+// Tracks the newest roster of a master, and the witnesses that have stored it.
 class RosterRound {
  public:
   RosterRound(Roster roster, StreamPosition position)
@@ -84,13 +91,16 @@ class RosterRound {
   const Roster& roster() const { return roster_; }
   const NodeIds& stored_by() const { return stored_by_; }
 
+  // Returns true if a write quorum of each list has the roster.
   bool is_answered(const Acknowledgements& acks) const;
-  // Witnesses refuse candidates with older rosters. So the copies that stay get it first.
+  // Returns true if a write quorum of the newest list has the roster. The witnesses must not hear
+  // of it earlier, because they refuse candidates with older rosters.
   bool may_tell_witnesses(const Acknowledgements& acks) const;
   void take_stored(const NodeId& witness, RosterVersion version);
-  // Whether all lists agree, so that Roster::with_last_list() may follow.
+  // Returns true if all lists have agreed to a change, so that Roster::with_last_list() may follow.
   bool may_end_change(const Acknowledgements& acks) const;
-  // Whether a list needs more witnesses than those that can still help this master.
+  // Returns true if `helpers`, the witnesses that can still help this master, are no majority for
+  // some list.
   bool is_refused(const NodeIds& helpers) const;
 
  private:
@@ -101,39 +111,44 @@ class RosterRound {
 
 // ---- a witness
 
-// What a node keeps on disk for one replica set, whose data it does not have.
+// Holds what a witness keeps on disk for one replica set, whose data it need not have.
 struct Witness {
   Promise promise;
   RosterVersion known;
 
-  bool store(RosterVersion roster);                  // a master's roster; false: it refuses
-  bool allow(uint64_t epoch, RosterVersion roster);  // a candidate; false: it refuses
+  // Stores the version of a master's roster. Returns false if the witness has promised a later
+  // epoch.
+  bool store(RosterVersion roster);
+  // Promises `epoch` to a candidate that has `roster`. Returns false if the witness knows a newer
+  // roster, or has promised that epoch or a later one.
+  bool allow(uint64_t epoch, RosterVersion roster);
 };
 
 // ---- a candidate
 
-// The promises for one epoch. The data of the candidate stand still meanwhile.
+// Collects the promises for one epoch. The candidate's data do not change meanwhile.
 class Candidacy {
  public:
   Candidacy(const NodeId& candidate, uint64_t epoch, const DataVersion& own)
       : epoch_(epoch), answers_{{candidate, own}} {}
   uint64_t epoch() const { return epoch_; }
 
-  // Both ignore what was promised for another epoch.
+  // These two take the promise of a copy and of a witness. They ignore one for another epoch.
   void take_answer(const NodeId& copy, uint64_t epoch, const DataVersion& data_version);
   void take_allowance(const NodeId& witness, uint64_t epoch);
 
-  const DataVersion* answer_of(const NodeId& copy) const;  // nullptr: it has not answered
+  // Returns the data version in the copy's answer, or nullptr if it has not answered.
+  const DataVersion* answer_of(const NodeId& copy) const;
   const NodeIds& allowed_by() const { return allowed_by_; }
   NodeIds newer_copies() const;
   bool has_copies(const CopyList& list) const;
   bool has_witnesses(const CopyList& list) const;
-  // Whether it may ask for votes. `roster`: the newest in its data.
+  // Returns true if the candidate may ask for votes. `roster` is the newest one in its data.
   bool may_win(const Roster& roster) const;
 
  private:
   uint64_t epoch_;
-  std::vector<std::pair<NodeId, DataVersion>> answers_;  // the first is the candidate's own
+  std::vector<std::pair<NodeId, DataVersion>> answers_;  // The first entry is the candidate's own.
   NodeIds allowed_by_;
 };
 

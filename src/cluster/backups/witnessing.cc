@@ -5,7 +5,8 @@
 namespace cobnut::cluster {
 namespace {
 
-// nullptr: this node can't be a witness for the replica set now.
+// Returns this witness's entry for the replica set, or nullptr if it cannot be a witness for it
+// now.
 WitnessedReplicaSet* entry_of(BusContext& bus, const NodeId& replica_set) {
   const bool has_room = bus.witnessed.size() < kNodesMax || bus.witnessed.contains(replica_set);
   return bus.can_save && has_room ? &bus.witnessed[replica_set] : nullptr;

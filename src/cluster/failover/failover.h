@@ -1,4 +1,4 @@
-// The rules of a failover group as BusState sees them. README.md describes them. The bus thread.
+// Connects BusState to the rules of a failover group, which README.md describes. The bus thread.
 #pragma once
 
 #include <optional>
@@ -12,16 +12,18 @@ namespace cobnut::cluster {
 
 class Failover {
  public:
-  // For each input, after the other rules have had it. Returns an admin request that this node
+  // Takes each input, after the other rules have had it. Returns an admin request that this node
   // sends to itself.
   std::optional<AdminRequest> take(BusContext& bus, const Input& input);
 
   // Carries out an operator's request. A cluster's requests are refused, except for SaveConfig.
   action::Answer carry_out(BusContext& bus, ManualFailover& manual, const input::Admin& request);
 
-  // After each tick and each change. The first comes before the role of this node is settled. The
-  // second comes after the rules of backups, whose election waits for the nodes in `unheard`.
+  // Forms the group and updates its members. It runs after each tick and each change, before the
+  // role of this node is settled.
   void advance(BusContext& bus);
+  // Judges the group and publishes its view. It runs after the rules of backups, whose election
+  // waits for the nodes in `unheard`.
   void conclude(BusContext& bus, const NodeIds& unheard);
 
   NodeReadiness readiness() const { return status_.readiness; }
@@ -36,17 +38,18 @@ class Failover {
 
   Forming forming_;
   GroupStatus status_;
-  bool has_news_ = false;    // An input has come that may concern forming or the table of nodes.
-  uint64_t begun_term_ = 0;  // the last term of this master that its shards have followed
+  bool has_news_ = false;  // An input has come that may concern forming or the table of nodes.
+  // This is the last term of this master that has taken effect in its shards.
+  uint64_t begun_term_ = 0;
 
-  // The last handover that this node has ordered, and the epoch of the master at that time.
+  // This node last ordered a handover at this time, when the master had `ordered_epoch_`.
   int64_t ordered_ms_ = kNever;
   uint64_t ordered_epoch_ = 0;
 
   bool was_failing_over_ = false;
   int64_t published_ms_ = kNever;
 
-  // -- What the server log has said, or is about to say
+  // -- These hold what the server log has said, or is about to say.
   std::string wait_, differences_;
   int64_t wait_began_ms_ = kForever;
 };

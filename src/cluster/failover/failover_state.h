@@ -1,5 +1,5 @@
-// This node as a member of a failover group, or as a server that waits to become one. It is a part
-// of BusContext, and the bus thread owns it.
+// Holds this node's state as a member of a failover group, or as a server that waits to become one.
+// It is a part of BusContext, and the bus thread owns it.
 #pragma once
 
 #include <optional>
@@ -11,24 +11,25 @@
 
 namespace cobnut::cluster {
 
-// One entry of failover-peers, and the server that has last answered there. One of the entries
-// leads to this node itself.
+// Describes one entry of failover-peers, and the server that has last answered there. One of the
+// entries leads to this node itself.
 struct Peer {
   Seed entry;
   bool is_listed = true;  // If it is false, the option lacks this entry, but a member is there.
 
-  // -- The link that carries only peer messages
-  LinkId link = 0;  // 0 if there is none
+  // -- These describe the link to the entry, which carries only peer messages.
+  LinkId link = 0;  // It is 0 if there is no link.
   bool is_connected = false;
-  bool is_asked = false;        // A question is open.
+  bool is_asked = false;        // A question is unanswered.
   bool answers = false;         // `report` has come over the present link.
   bool was_tried = false;       // It has answered once, or a link to it has failed.
-  int64_t attempt_ms = kNever;  // the last connect or question
+  int64_t attempt_ms = kNever;  // This node last connected or asked at this time.
 
-  // -- Its last answer
-  int64_t heard_ms = kNever;  // when the question left; kNever if there was no answer yet
+  // -- These come from the last answer.
+  // The answered question left at this time. It is kNever if there was no answer yet.
+  int64_t heard_ms = kNever;
   NodeId id;
-  NodeId master;  // the node that it follows, or its own id
+  NodeId master;  // The peer follows this node. A master has its own id here.
   NodeAddress address;
   PeerReport report;
 
@@ -39,20 +40,23 @@ struct Peer {
 };
 
 struct FailoverState {
-  MembershipRecord membership;  // nodes.conf has it
+  MembershipRecord membership;  // nodes.conf keeps this record.
   std::vector<Peer> peers;
-  std::string peers_text;  // as in PeerReport::peers
+  std::string peers_text;  // This is failover-peers in the form of PeerReport::peers.
 
-  int64_t formed_ms = kNever;  // when this process started in its group, or came into it
-  bool was_member = false;     // A list has named this node since then.
+  int64_t formed_ms = kNever;  // This process started in its group, or came into it, at this time.
+  bool was_member = false;     // A list of members has named this node since `formed_ms`.
 
-  // -- Until the group has formed
-  std::optional<NodeAddress> replicaof;  // from the option or the command
-  bool obeys_replicaof = false;          // The peers were asked first.
-  bool is_restored = false;              // The data are from a backup of the AOF.
-  bool wants_to_found = false;           // REPLICAOF NO ONE has come.
+  // -- These count only until the group has formed.
+  // The option replicaof, or the command, has named this master.
+  std::optional<NodeAddress> replicaof;
+  // All peers were tried and none was in a group, so `replicaof` takes effect.
+  bool obeys_replicaof = false;
+  bool is_restored = false;     // The data are from a backup of the AOF.
+  bool wants_to_found = false;  // REPLICAOF NO ONE has come.
 
   bool is_formed() const { return membership.is_formed(); }
+  // Returns true if this node has founded its group, and its first roster is not settled yet.
   bool is_untried() const { return membership.stage == MembershipRecord::Stage::kFounded; }
   bool is_plain_replica() const { return replicaof && obeys_replicaof; }
 };

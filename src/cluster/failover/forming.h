@@ -1,5 +1,5 @@
-// How a server comes into a failover group and out of it. It founds a group with its peers, joins
-// theirs, or founds one alone by FAILOVER TAKEOVER. README.md has the rules. The bus thread.
+// Brings a server into a failover group and out of it. The server founds a group with its peers,
+// joins theirs, or founds one alone by FAILOVER TAKEOVER. README.md has the rules. The bus thread.
 #pragma once
 
 #include <string>
@@ -12,14 +12,15 @@ namespace cobnut::cluster {
 // Says why a member must not go on with the data that it has loaded, or returns an empty text.
 std::string reason_to_refuse_data(const BusContext& bus, bool is_snapshot);
 
+// Takes REPLICAOF, which a server accepts only until its group has formed.
 Status take_replicaof(BusContext& bus, const admin_request::ReplicaOf& request);
 
-// FAILOVER TAKEOVER. REQUIRES: the group has formed, and knows no master.
+// Carries out FAILOVER TAKEOVER. REQUIRES: the group has formed, and knows no master.
 Status found_group_alone(BusContext& bus);
 
 class Forming {
  public:
-  // After each tick and each change, when the data are loaded.
+  // Takes the next step into or out of a group. REQUIRES: the data are loaded.
   void advance(BusContext& bus);
 
   // Returns a sentence that says why this server is in no group yet.
@@ -32,7 +33,8 @@ class Forming {
   bool should_start_over(const BusContext& bus);
 
   std::string obstacle_;
-  int64_t void_since_ms_ = kForever;  // since then the group has had neither a master nor a key
+  // The group has had neither a master nor a key since this time.
+  int64_t void_since_ms_ = kForever;
 };
 
 }  // namespace cobnut::cluster

@@ -17,22 +17,25 @@ bool is_outside_its_group(const BusContext& bus);
 // Returns true if no majority of the members has answered this node for a node timeout.
 bool lacks_majority(const BusContext& bus);
 
+// Returns the epoch that this node has promised as a witness of its group, or 0.
 uint64_t promise_as_witness(const BusContext& bus);
 
-// Returns true if a majority have reported since then that they have promised no epoch after this
-// master's term. Then no successor had been elected, because each needs the promises of a majority.
+// Returns true if a majority of the members have reported since `since_ms` that they have promised
+// no epoch after this master's term. Then no successor had been elected, because each needs the
+// promises of a majority. In a cluster it returns false.
 bool do_members_vouch(const BusContext& bus, int64_t since_ms);
 
 struct GroupStatus {
   GroupView::State state = GroupView::State::kForming;
-  NodeId master;  // only in the state kOk
+  NodeId master;  // It is set only in the state kOk.
   NodeReadiness readiness = NodeReadiness::kJoining;
   bool can_lose_one = false;
 
   bool operator==(const GroupStatus&) const = default;
 };
 
-// `has_begun_term` means that this node is the master, and that its shards know that.
+// Judges the group. `has_begun_term` means that this node is the master, and that its shards know
+// that.
 GroupStatus judge_group(const BusContext& bus, bool has_begun_term);
 
 // Returns a sentence that says why a formed group has no master. `unheard` are the nodes without
@@ -46,7 +49,7 @@ std::string unanswering_callers(const BusContext& bus);
 // Returns the names of the settings in which a peer differs from this node.
 std::vector<std::string> differences_of(const BusContext& bus, const Peer& peer);
 
-// `own` is this node's report of now, which is newer than the one at its entry.
+// Makes the view. `own` is this node's current report, which is newer than the one at its entry.
 GroupView group_view_of(const BusContext& bus, const GroupStatus& status, const PeerReport& own);
 
 }  // namespace cobnut::cluster

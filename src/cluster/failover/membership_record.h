@@ -1,5 +1,5 @@
-// What a server remembers of its failover group. nodes.conf keeps this record, and every report to
-// a peer shows it. Plain data.
+// Defines what a server remembers of its failover group. nodes.conf keeps this record, and every
+// report to a peer shows it. Plain data.
 #pragma once
 
 #include <optional>
@@ -10,10 +10,10 @@
 
 namespace cobnut::cluster {
 
-// The members of a group, which are the witnesses of its newest known roster. There are several
-// lists while the members change. Votes and leases need a majority of each list.
+// Lists the members of a group, which are the witnesses of its newest known roster. There are
+// several lists while the members change. Votes and leases need a majority of each list.
 struct MemberLists {
-  RosterVersion version;       // the roster's version
+  RosterVersion version;       // The lists come from the roster with this version.
   std::vector<NodeIds> lists;  // The newest is the last. No list is empty.
 
   static MemberLists of(const Roster& roster);
@@ -38,8 +38,8 @@ struct MembershipRecord {
   NodeId group;         // It is empty in the stage kSeeks.
   MemberLists members;  // It has lists exactly from the stage kFounded on.
 
-  // The groups that FAILOVER TAKEOVER has ended before this one, oldest first. A server that is in
-  // no group keeps the one that it has left here.
+  // Lists the earlier groups that FAILOVER TAKEOVER has ended, oldest first. A server that is in no
+  // group keeps here the group that it has left.
   NodeIds replaced;
 
   bool is_formed() const { return stage >= Stage::kFounded; }
@@ -48,7 +48,8 @@ struct MembershipRecord {
   bool operator==(const MembershipRecord&) const = default;
 };
 
-// One word, "stage:group:replaced:epoch:serial:list:list...". Commas separate the ids of a field.
+// The text is one word, "stage:group:replaced:epoch:serial:list:list...". Commas separate the ids
+// of a field.
 std::string write_membership(const MembershipRecord& record);
 std::optional<MembershipRecord> read_membership(Bytes text);
 

@@ -14,7 +14,8 @@ void update_peers(BusContext& bus);
 // Returns the entry that leads to this address.
 Seed entry_of(const BusContext& bus, const NodeAddress& address);
 
-// Connects and asks, at each tick. `is_urgent` means that this node waits for news.
+// Connects to the entries and asks them for reports. It is called at each tick. With `is_urgent` it
+// asks more often, because this node waits for news.
 void maintain_peer_links(BusContext& bus, bool is_urgent);
 
 // These three ignore the inputs of other links.

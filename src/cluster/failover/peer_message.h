@@ -1,4 +1,4 @@
-// What the servers that failover-peers lists tell each other, whether or not they are in one group.
+// Defines what the servers in failover-peers tell each other, whether or not they are in one group.
 // A message is the data of a MODULE message. Any thread, no state.
 //
 //   u64  "COBNUT\0\3", the module        u32  bytes after the kind        u8  kind
@@ -10,7 +10,7 @@
 //
 // The last two are lists of the form "name=checksum," and "id=host:port@bus-port,".
 //
-// Bit i of the flags is entry i of kReportFlags. A reader passes over further words and bits.
+// Bit i of the flags is entry i of kReportFlags. A reader ignores further words and bits.
 #pragma once
 
 #include <map>
@@ -24,7 +24,8 @@ namespace cobnut::cluster {
 
 struct PeerReport {
   MembershipRecord membership;
-  std::string peers;  // its failover-peers, sorted and with commas between the entries
+  // This is the sender's failover-peers, sorted and with commas between the entries.
+  std::string peers;
 
   bool loads = false;  // It loads its data or a snapshot, so it may have keys that it cannot show.
   bool has_keys = false;
@@ -36,14 +37,15 @@ struct PeerReport {
   bool has_link = false;      // Its replication link is up.
   bool can_lose_one = false;  // Only a master sets it.
 
-  uint64_t promise = 0;  // the epoch that it has promised as a witness of its group
-  std::string history;   // the replication id to which `offset` belongs
+  uint64_t promise = 0;  // The sender has promised this epoch as a witness of its group.
+  std::string history;   // This is the replication id to which `offset` belongs.
   uint64_t offset = 0;
   uint16_t sentinel_port = 0, master_port = 0;
   std::string token;
   std::map<std::string, uint64_t> fingerprints;
 
-  // Where the nodes of its group are. It tells that while their failover-peers may lack one.
+  // Gives the address of each node of the sender's group. The sender fills it only while the
+  // failover-peers of some member may lack a node.
   std::map<NodeId, Seed> entries;
 
   bool operator==(const PeerReport&) const = default;
@@ -62,12 +64,14 @@ struct PeerMessage {
   bool operator==(const PeerMessage&) const = default;
 };
 
-std::string entry_text(const Seed& entry);  // "host:port@bus-port"
+// Returns the entry as "host:port@bus-port".
+std::string entry_text(const Seed& entry);
 
 // REQUIRES: no text has a space, and the names of fingerprints consist of a-z, 0-9 and dashes.
 std::string write_peer_message(const PeerMessage& message);
 
-bool is_peer_message(Bytes data);  // It looks only at the module.
+// Returns true if the data name the module of peer messages. It checks nothing else.
+bool is_peer_message(Bytes data);
 
 // Returns nothing if the data are malformed, or belong to another module.
 std::optional<PeerMessage> read_peer_message(Bytes data);

@@ -27,7 +27,7 @@ Error still_moving(uint16_t slot) {
   return {"The atomic migration of hash slot " + to_text(slot) + " has not ended yet"};
 }
 
-// The usual spelling of an IP. Empty: the text is none.
+// Returns the usual spelling of an IP address, or an empty text if `text` is no IP address.
 std::string canonical_ip(const std::string& text) {
   if (text.find('\0') != std::string::npos) return {};
   for (const int family : {AF_INET, AF_INET6}) {

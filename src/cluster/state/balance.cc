@@ -62,7 +62,7 @@ bool has_syncing_replica_set(const BusContext& bus) {
          });
 }
 
-// `leaver` gives all of its slots away. nullptr: no master does.
+// `leaver` is the master that gives all of its slots away, or nullptr.
 SlotTransfer next_gift(const BusContext& bus, const Node* leaver) {
   const Node& myself = bus.myself();
   if (leaver != nullptr ? leaver != &myself

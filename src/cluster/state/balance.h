@@ -1,5 +1,5 @@
-// Decides when this master gives slots away, and to whom: because it has the most, because it
-// leaves, or because its replica set cannot get its backups. The bus thread.
+// Decides when this master gives slots away, and to whom. It does so if it has the most slots, if
+// it leaves, or if its replica set cannot get its backups. The bus thread.
 //
 // Each master works out the same next migration from its table, and only the giver acts. A node
 // shows in its header that it takes part in a migration, and then no other migration begins.
@@ -11,23 +11,25 @@
 
 namespace cobnut::cluster {
 
-// The masters that may get slots of this one.
+// Returns the masters that may get slots from this one.
 std::vector<const Node*> takers_of_slots(const BusContext& bus);
 
 class Balance {
  public:
   void tick(BusContext& bus);
-  // Slots move to or from this node, for whatever reason.
+  // Returns true if slots move to or from this node, for whatever reason.
   bool is_moving(const BusContext& bus) const;
 
  private:
   const Node* emptying_master(const BusContext& bus);
   void review_migration(BusContext& bus);
 
-  int64_t began_ms_ = kNever;  // when this rule began a migration; kNever: it is over
+  // This class began a migration at this time. It is kNever once that has ended.
+  int64_t began_ms_ = kNever;
   uint16_t slots_before_ = 0;
-  int64_t pause_ms_ = 0, resumes_ms_ = kNever;  // after migrations that have failed
-  int64_t whole_ms_ = kNever;                   // when no replica set last had to be dissolved
+  // After a migration has failed, the next one waits for `pause_ms_`, until `resumes_ms_`.
+  int64_t pause_ms_ = 0, resumes_ms_ = kNever;
+  int64_t whole_ms_ = kNever;  // This is the last time at which no replica set had to be dissolved.
   bool waits_for_failing_node_ = false;
 };
 

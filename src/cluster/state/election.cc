@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kAttemptsMax = 8;
 constexpr int64_t kPollMsMin = 10, kPollMsMax = 100;
-constexpr int64_t kReplicaSetTurnMs = 10;  // about two elections
+constexpr int64_t kReplicaSetTurnMs = 10;  // This is about as long as two elections take.
 constexpr int64_t kRankTurnMs = 1000;
 // When a partition heals, the master and better replicas get this long to show up too.
 constexpr int64_t kAfterCutMs = 1000;
@@ -36,7 +36,7 @@ Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMe
   return {};
 }
 
-// Empty: this replica may ask for votes.
+// Returns why this replica may not ask for votes, or an empty text.
 Bytes obstacle_to_running(const BusContext& bus) {
   const BusSettings& settings = bus.settings;
   if (settings.replica_no_failover) return "cluster-replica-no-failover is set";
@@ -56,7 +56,7 @@ bool reaches_most_masters(const BusContext& bus) {
   return are_most_masters_left(bus, is_silent);
 }
 
-// How many replicas of the replica set come before this one.
+// Returns how many replicas of the same master have a better claim to replace it than this one.
 int64_t rank_among_replicas(const BusContext& bus) {
   const Node& myself = bus.myself();
   const uint64_t offset = bus.replication.offset;

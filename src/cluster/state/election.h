@@ -1,4 +1,4 @@
-// How a replica gets the votes to replace its master, and how a voter votes. The bus thread.
+// Lets a replica collect the votes to replace its master, and lets a voter vote. The bus thread.
 //
 // A node votes once in an epoch, and the vote is on disk before it is sent. A winner needs a
 // majority (voters.h). So no epoch has two winners.
@@ -11,25 +11,30 @@
 
 namespace cobnut::cluster {
 
+// Votes for the candidate, or logs why it does not. A node that is no voter does nothing.
 void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
                        const BusMessage& request);
 
-// How long this replica set waits, so that its election does not share an epoch with another
-// replica set's.
+// Returns how long a candidate of this replica set waits. When several masters fail together, their
+// elections then use different epochs.
 int64_t replica_set_delay_ms(const BusContext& bus);
 
-// This node as a candidate. It is made anew when the node gets another master.
+// Holds this node's attempts to get votes. It is reset when the node gets another master.
 class Election {
  public:
-  // Each tick, and after each change. `is_forced`: CLUSTER FAILOVER wants the votes now.
+  // Asks for votes when the time has come. BusState calls it after each tick and each change.
+  // `is_forced` means that CLUSTER FAILOVER wants the votes now.
   void advance(BusContext& bus, bool is_forced);
+  // Counts a vote, and makes this node the master if that completes a majority in time.
   void take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced);
-  // An operator's request does not wait for the pause after earlier attempts.
+  // Forgets earlier attempts, so that an operator's request need not wait for the pause after them.
   void restart(BusContext& bus);
 
-  // -- in place of advance(), for a replica set with backups, whose campaign says when to ask
+  // -- With backups, a Campaign says when to ask, and these three replace advance().
+  // Pings the voters that have not reported this node's suspected master yet.
   void poll_masters(BusContext& bus);
-  void ask(BusContext& bus, bool is_forced);  // in the current epoch
+  // Asks all voters for their votes in the current epoch.
+  void ask(BusContext& bus, bool is_forced);
   void drop_attempts() { attempts_.clear(); }
 
  private:
@@ -46,11 +51,13 @@ class Election {
   bool is_our_turn(BusContext& bus);
 
   int64_t next_poll_ms_ = kNever, poll_pause_ms_ = 0;
-  int64_t cut_off_ms_ = kNever;  // when most masters were last out of reach
-  Bytes obstacle_;               // the last one that was logged
+  int64_t cut_off_ms_ = kNever;  // Most masters were last out of reach at this time.
+  Bytes obstacle_;               // This is the reason not to run that was last logged.
   int64_t began_ms_ = kNever, jitter_ms_ = 0;
-  std::deque<Attempt> attempts_;  // the newest kAttemptsMax
+  std::deque<Attempt> attempts_;  // Holds the newest attempts, at most kAttemptsMax.
+  // The next attempt begins at `retry_ms_`, or at `early_retry_ms_` if a newer epoch has begun.
   int64_t retry_ms_ = kNever, early_retry_ms_ = kNever;
+  // Votes may take this much longer. It grows each time a majority comes too late.
   int64_t extra_timeout_ms_ = 0;
 };
 

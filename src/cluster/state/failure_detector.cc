@@ -6,7 +6,7 @@
 namespace cobnut::cluster {
 namespace {
 
-// Both are in node timeouts.
+// Both durations are multiples of the node timeout.
 constexpr int64_t kReportLife = 2;
 constexpr int64_t kTimeForFailover = 2;
 

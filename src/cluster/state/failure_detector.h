@@ -6,12 +6,15 @@
 
 namespace cobnut::cluster {
 
-void suspect_silent_nodes(BusContext& bus);  // each tick
-void review_reports(BusContext& bus);        // once a second
-// The gossip of `reporter` says whether it can reach `node`.
+// Sets PFAIL on the nodes that have been silent for the node timeout. It is called at each tick.
+void suspect_silent_nodes(BusContext& bus);
+// Drops old failure reports, and counts the rest again. It is called once a second.
+void review_reports(BusContext& bus);
+// Notes whether `reporter` can reach `node`, as its gossip says.
 void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_failing);
 void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id);
-// The node has answered the ping that was open. The epoch is that of its master, or its own.
+// Notes that the node has answered the open ping. `master_epoch` is the epoch of its master, or its
+// own if it is a master.
 void take_answer(BusContext& bus, Node& node, uint64_t master_epoch);
 
 }  // namespace cobnut::cluster

@@ -8,23 +8,25 @@
 
 namespace cobnut::cluster {
 
-// The best replica that can take over from this master now. nullptr: there is none.
+// Returns the replica with the highest offset that can take over from this master now, or nullptr.
 const Node* best_successor(const BusContext& bus);
 
 class Handover {
  public:
-  // The master, at each tick while it wants to hand over. False: no replica can take over.
+  // Asks a replica to take over. A master calls it at each tick while it wants to hand over.
+  // Returns false if no replica can take over.
   bool pursue(BusContext& bus);
-  // The replica, for each message. True: it has to begin a manual failover.
+  // Returns true if the message asks this replica to begin a manual failover, and it should do so.
+  // It is called for each message.
   bool accepts(const BusContext& bus, const BusMessage& message);
 
  private:
-  // -- the master
+  // -- A master uses these fields.
   std::optional<NodeId> successor_;
   int64_t chosen_ms_ = kNever, asked_ms_ = kNever;
 
-  // -- the replica
-  uint64_t accepted_epoch_ = 0;  // the master had this epoch when it asked
+  // -- A replica uses these fields.
+  uint64_t accepted_epoch_ = 0;  // The master had this epoch when it last asked.
   int64_t accepted_ms_ = kNever;
 };
 

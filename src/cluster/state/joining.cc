@@ -9,21 +9,22 @@ namespace cobnut::cluster {
 namespace {
 
 using ReplicaSets = std::vector<ReplicaSet>;
-using Movers = std::vector<Node*>;  // one of them is to follow another master; in the order of ids
+// Lists nodes in the order of their ids. One of them is to follow another master.
+using Movers = std::vector<Node*>;
 
 struct Placement {
-  Node* node = nullptr;  // nullptr: there is none
+  Node* node = nullptr;  // It is nullptr if no node has to move.
   Node* master = nullptr;
 };
 
-// The replica set has no slots, and none are on their way.
+// Returns true if the replica set has no slots, and none are on their way to it.
 bool is_idle(const ReplicaSet& set) {
   return !set.master->has_slots() && !set.master->shows(scaling_flag::kMigrates);
 }
 
 bool is_spare(const ReplicaSet& set) { return is_idle(set) && set.copies == 1; }
 
-// The nodes that a new replica set could get. It is negative if the replica sets with slots lack
+// Returns how many nodes a new replica set could get. That is negative if the sets with slots lack
 // nodes.
 int64_t free_nodes(const BusContext& bus, const ReplicaSets& sets) {
   int64_t count = 0;
@@ -45,7 +46,7 @@ bool may_begin_replica_set(const BusContext& bus, const ReplicaSets& sets) {
          free_nodes(bus, sets) >= wanted_copies(bus);
 }
 
-// The smallest replica set with slots. nullptr: there is none.
+// Returns the master of the smallest replica set with slots, or nullptr.
 Node* smallest_voter(const ReplicaSets& sets) {
   const ReplicaSet* best = nullptr;
   for (const ReplicaSet& set : sets)
@@ -53,9 +54,9 @@ Node* smallest_voter(const ReplicaSets& sets) {
   return best != nullptr ? best->master : nullptr;
 }
 
-// The smallest replica set with too few copies. Those with slots come first, and an empty master on
-// its own comes last. Among equals, a replica set comes first to which a mover would add a zone,
-// and a new replica set begins in the zone with the fewest masters. nullptr: there is none.
+// Returns the master of the smallest replica set with too few copies, or nullptr. Sets with slots
+// come first, and a lone empty master comes last. Among equals, a set comes first to which a mover
+// would add a zone. A new set begins in the zone with the fewest masters.
 Node* lacking_master(const BusContext& bus, const ReplicaSets& sets, const Zones& zones,
                      const Movers& movers) {
   const auto rank = [&](const ReplicaSet& set) {
@@ -74,15 +75,15 @@ Node* lacking_master(const BusContext& bus, const ReplicaSets& sets, const Zones
   return best != nullptr ? best->master : nullptr;
 }
 
-// The master of a node that no replica set needs. nullptr: the node waits, because a failing node
-// may come back and make a new replica set possible.
+// Returns the master for a node that no replica set needs. Returns nullptr if the node should wait,
+// because a failing node may come back and make a new set possible.
 Node* host_of_extra_node(const BusContext& bus, const ReplicaSets& sets) {
   return bus.members.failing().empty() ? smallest_voter(sets) : nullptr;
 }
 
-// The mover that spreads the copies best: over the zones of the replica set that it joins, and of
-// the one that it leaves. The fullest zone goes first, or its last nodes would be left with each
-// other. nullptr: there is none.
+// Returns the mover that spreads the copies best over the zones, both in the replica set that it
+// joins and in the one that it leaves, or nullptr. The fullest zone goes first. Otherwise its last
+// nodes would be left with each other.
 Node* first_mover(const Zones& zones, Movers movers, const Node* master) {
   std::erase(movers, master);
   if (master == nullptr || movers.empty()) return nullptr;
@@ -113,9 +114,9 @@ Movers replicas_of(const BusContext& bus, const Node& master) {
   return replicas;
 }
 
-// The master that this replica should follow in place of its own. nullptr: it stays. One replica
-// goes at a time, from a replica set that cannot become whole, or else from the largest if that has
-// too many.
+// Returns the master that this replica should follow in place of its own, or nullptr. One replica
+// moves at a time. It comes from a replica set that cannot become complete, or else from the
+// largest set if that has too many.
 Node* better_master(const BusContext& bus, const ReplicaSets& sets) {
   const Node& myself = bus.myself();
   const auto own = std::ranges::find(sets, myself.master, &ReplicaSet::master);
@@ -140,7 +141,7 @@ bool may_pick_roles(const BusContext& bus) {
          knows_all_roles(bus);
 }
 
-// The master that this node follows if its replica set has ended without it. nullptr: it stays.
+// Returns the master that this node follows if its replica set has ended without it, or nullptr.
 Node* refuge(const BusContext& bus) {
   const Node& myself = bus.myself();
   const bool needs_one = myself.is_master() && !myself.has_slots() && is_left_behind(bus) &&

@@ -1,5 +1,5 @@
-// Fills the replica sets that lack copies: with empty masters first, then with the replicas of
-// replica sets that have too many. With backups, nodes that cannot make a whole replica set wait as
+// Fills the replica sets that lack copies. It takes empty masters first, and then replicas from
+// sets that have too many. With backups, nodes that are too few for a complete replica set wait as
 // replicas. The bus thread.
 //
 // Each node works out the same next step from its table, and only the node that this step names
@@ -12,10 +12,10 @@
 
 namespace cobnut::cluster {
 
-// Whether an empty master is about to become a replica, and so must get no slots.
+// Returns true if an empty master is about to become a replica, and so must get no slots.
 bool has_node_to_place(const BusContext& bus);
-// The master whose replica set lacks a backup that no other replica set can spare. It gives its
-// slots away, so that its nodes can fill other replica sets. nullptr: there is none.
+// Returns the master of a replica set that lacks a backup which no other set can spare, or nullptr.
+// That master gives its slots away, so that its nodes can fill other sets.
 const Node* replica_set_to_dissolve(const BusContext& bus);
 
 class Joining {
@@ -25,7 +25,8 @@ class Joining {
  private:
   void fill(BusContext& bus, Node& master);
 
-  std::optional<NodeId> lacking_;  // the master that this replica would follow
+  // This replica would move to that master, whose replica set lacks a copy.
+  std::optional<NodeId> lacking_;
   int64_t lacks_since_ms_ = kNever;
 };
 

@@ -15,8 +15,8 @@ namespace {
 constexpr int64_t kFarewellMs = 1000;
 constexpr int64_t kLeftBanSecondsMin = 10;  // without a ban, gossip would bring the node back
 
-// Empty: the others may forget this node. A failing node would miss that, and would bring the id
-// back by gossip.
+// Returns why the others may not forget this node yet, or an empty text. A failing node would miss
+// the news, and would bring the id back by gossip.
 Bytes obstacle_to_leaving(BusContext& bus) {
   const Node& myself = bus.myself();
   const auto follows = [&](const auto& node) { return node->master == &myself; };

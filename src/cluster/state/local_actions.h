@@ -11,14 +11,17 @@ namespace cobnut::cluster {
 
 class LocalActions {
  public:
-  // After each change. True: this node has another master than before, or none any more.
+  // Tells replication whom this node follows. It is called after each change. Returns true if this
+  // node has another master than before, or has become a master.
   bool update_role(BusContext& bus);
-  void update_slots(BusContext& bus);  // after that
+  // Tells the shards the new states of their slots. It is called after update_role().
+  void update_slots(BusContext& bus);
 
  private:
-  std::string master_id_;  // empty: this node is a master
+  std::string master_id_;  // It is empty if this node is a master.
   NodeAddress master_address_;
-  std::optional<NodeId> data_replica_set_;  // whose data this node has, if that is certain
+  // This node's data belong to that replica set. It has no value if that is not certain.
+  std::optional<NodeId> data_replica_set_;
   std::vector<SlotState> states_ = std::vector<SlotState>(kSlots, SlotState::kElsewhere);
   uint64_t slots_version_ = 0, record_version_ = 0;
   bool has_new_role_ = false;

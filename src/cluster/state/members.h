@@ -1,7 +1,7 @@
-// The table of nodes, and the ids that were forgotten on purpose. The bus thread owns it.
+// Holds the table of nodes, and the ids that were forgotten on purpose. The bus thread owns it.
 //
 // The first node is this one. A node keeps its place in memory until it is removed. The order of
-// nodes depends only on the calls, so a simulation can be repeated.
+// the nodes depends only on the calls, so a simulation can be repeated.
 #pragma once
 
 #include <map>
@@ -20,14 +20,19 @@ class Members {
 
   Nodes all() const { return nodes_; }
   Nodes others() const { return all().subspan(1); }
-  Node* find(Bytes id) const;  // finds no node in handshake, whose id is made up
+  // Returns the node with this id, or nullptr. It skips nodes in a handshake, whose ids are made
+  // up.
+  Node* find(Bytes id) const;
+  // Returns the node with this id, also if it is in a handshake, or nullptr.
   Node* find_any(Bytes id) const;
-  // nullptr: the table is full, or has this id.
+  // Adds a node. Returns nullptr if the table is full, or already has this id.
   Node* add(Bytes id, uint16_t flags, int64_t now_ms);
+  // Gives the node a new id, which also becomes the id of its replica set.
   void rename(Node& node, Bytes id);
-  void remove(Node& node);  // REQUIRES: it has no slots and no links
+  // REQUIRES: the node has no slots and no links.
+  void remove(Node& node);
 
-  // `health` is 0, kSuspected or kFailed.
+  // Sets the node's PFAIL or FAIL flag, or clears both. `health` is kSuspected, kFailed or 0.
   void set_health(Node& node, uint16_t health);
   const std::vector<Node*>& failing() const { return failing_; }
 
@@ -39,9 +44,10 @@ class Members {
 
  private:
   std::vector<std::unique_ptr<Node>> nodes_;
-  std::unordered_map<Bytes, Node*> by_id_;  // the keys point into the nodes
+  std::unordered_map<Bytes, Node*> by_id_;  // The keys point into the nodes.
   std::vector<Node*> failing_;
-  std::map<NodeId, int64_t> bans_;  // at most kNodesMax
+  // Maps each banned id to the end of its ban. It has at most kNodesMax entries.
+  std::map<NodeId, int64_t> bans_;
 };
 
 }  // namespace cobnut::cluster

@@ -32,7 +32,7 @@ NodeAddress address_of(const BusContext& bus, const BusMessage& message, Bytes s
   return address;
 }
 
-// nullptr: the node is in the table already, under its real id.
+// Gives a node in a handshake its real id. Returns nullptr if the table already has that id.
 Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
   if (bus.members.find_any(message.sender) != nullptr) {
     Node* known = bus.members.find(message.sender);
@@ -118,7 +118,7 @@ void update_by_gossip(BusContext& bus, const Node& sender, Node& node, const Gos
   }
 }
 
-// Empty: the message has no such extension.
+// Returns the text of an extension, or an empty text if the message has no such extension.
 Bytes extension_text(const BusMessage& message, ExtensionType type) {
   for (const Extension& extension : message.extensions)
     if (extension.type == type) return before_zero(extension.data);

@@ -1,4 +1,4 @@
-// How nodes enter and leave the table, and how their addresses and names change. Only MEET and
+// Adds nodes to the table, removes them, and updates their addresses and names. Only MEET and
 // gossip add a node to a cluster. A failover group takes its nodes and their addresses from
 // failover-peers instead. The bus thread.
 #pragma once
@@ -7,19 +7,22 @@
 
 namespace cobnut::cluster {
 
-// False: the table of nodes is full.
+// Adds a node under a made-up id, until the server at `address` answers. Returns false if the table
+// of nodes is full.
 bool begin_handshake(BusContext& bus, const NodeAddress& address, bool sends_meet);
 void drop_old_handshakes(BusContext& bus);
 void move_node(BusContext& bus, Node& node, const NodeAddress& address);
 void remove_node(BusContext& bus, Node& node);
-// Also bans it, and so tells the other nodes to forget it.
+// Removes the node and bans its id for `seconds`. Heartbeats carry the ban, so the other nodes
+// forget it too.
 void forget_node(BusContext& bus, Node& node, uint64_t seconds);
 
-// Finds the sender of a message, and takes the step of the handshake that the message stands for.
-// nullptr: it is a stranger, or the link was closed because it leads to the wrong node.
+// Returns the sender of a message, and advances the handshake with it. Returns nullptr if the
+// sender is unknown, or if the link was closed because it leads to the wrong node.
 Node* identify_sender(BusContext& bus, LinkId link, const BusMessage& message);
 
-// `sender` is nullptr for the MEET of a stranger.
+// Reads what a heartbeat says about other nodes. `sender` is nullptr for the MEET of an unknown
+// node.
 void take_gossip(BusContext& bus, const Node* sender, const BusMessage& message);
 void take_extensions(BusContext& bus, Node& sender, const BusMessage& message);
 bool sender_takes_extensions(const BusMessage& message);

@@ -1,5 +1,6 @@
-// Gives a replica to a master that has lost all of its own. Each replica decides for itself, by a
-// rule that picks one: the smallest id in the largest replica sets. The bus thread.
+// Gives a replica to a master that has lost all of its own. Each replica decides for itself, and
+// all use the same rule: the replica with the smallest id in the largest replica sets moves. The
+// bus thread.
 #pragma once
 
 #include <map>
@@ -10,10 +11,12 @@ namespace cobnut::cluster {
 
 class ReplicaMigration {
  public:
-  void review(BusContext& bus);  // once a second
+  // Moves this replica if it is the chosen one. It is called once a second.
+  void review(BusContext& bus);
 
  private:
-  std::map<NodeId, int64_t> orphans_;  // masters without a working replica, and since when
+  // Maps each master without a working replica to the time since which it has had none.
+  std::map<NodeId, int64_t> orphans_;
 };
 
 }  // namespace cobnut::cluster

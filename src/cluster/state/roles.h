@@ -8,26 +8,28 @@
 namespace cobnut::cluster {
 
 void make_master(BusContext& bus, Node& node);
-// `master` is nullptr if it is not known. REQUIRES: the node has no slots.
+// Marks the node as a replica of `master`, which is nullptr if it is not known. REQUIRES: the node
+// has no slots.
 void make_replica(BusContext& bus, Node& node, Node* master);
 
-// This node becomes a replica. REQUIRES: it has no slots.
+// Makes this node a replica of `master`. REQUIRES: this node has no slots.
 void follow(BusContext& bus, Node& master);
-// This replica takes the place and the slots of its master.
+// Makes this replica a master in `epoch`, with the slots of its former master.
 void take_over(BusContext& bus, uint64_t epoch);
-// Another node of this replica set has replaced this node's master, or this master.
+// Follows a node of this replica set that has replaced this node's master, or this master itself.
 void follow_successor(BusContext& bus, Node& successor);
-// This node's master, or this master, has lost its last slot to `taker`.
+// Decides whom this node follows after its master, or this master itself, has lost its last slot to
+// `taker`.
 void follow_last_slot(BusContext& bus, Node& taker);
-// A master joins another replica set only when its keys are gone. A full sync would destroy those
-// that it is still sending on.
+// Makes this master follow `bus.next_master` once its keys are gone. An earlier full sync would
+// destroy the keys that it is still forwarding.
 void follow_when_empty(BusContext& bus);
-// Whether this master without slots may follow another one, or leave the cluster.
+// Returns true if this master without slots may follow another master, or leave the cluster.
 bool may_end_replica_set(const BusContext& bus);
 // If this node's master has become a replica, this node follows that one's master.
 void leave_chain(BusContext& bus);
 
-// Gives this master the highest epoch, without a vote. False: it has that already.
+// Gives this master the highest epoch, without a vote. Returns false if it already has that epoch.
 bool bump_epoch(BusContext& bus);
 
 }  // namespace cobnut::cluster

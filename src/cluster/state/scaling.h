@@ -1,6 +1,6 @@
-// The rules by which a cluster runs itself: seeds, joining, balance, leaving, and the handover
-// before a stop. This class hands them the inputs, and keeps the flags that this node shows. The
-// bus thread.
+// Combines the rules by which a cluster runs itself: seeds, joining, balance, leaving, and the
+// handover before a stop. This class hands them the inputs, and keeps the scaling flags that this
+// node shows. The bus thread.
 #pragma once
 
 #include "cluster/state/balance.h"
@@ -13,7 +13,7 @@ namespace cobnut::cluster {
 
 class Scaling {
  public:
-  // For each input, after the other rules have had it. Returns an admin request that this node
+  // Takes each input, after the other rules have had it. Returns an admin request that this node
   // sends to itself.
   std::optional<AdminRequest> take(BusContext& bus, const Input& input);
   NodeReadiness readiness(const BusContext& bus) const;
@@ -31,8 +31,9 @@ class Scaling {
   Leaving leaving_;
   Handover handover_;
   Stopping stopping_;
-  int64_t met_ms_ = kNever;  // the last CLUSTER MEET
-  bool has_left_ = false;    // and it has met no node and got no slot since
+  int64_t met_ms_ = kNever;  // The last CLUSTER MEET came at this time.
+  // This node has left its cluster, and has met no node and got no slot since.
+  bool has_left_ = false;
   bool was_confined_ = false;
 };
 

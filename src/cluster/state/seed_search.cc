@@ -8,10 +8,10 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kSearchRoundMs = 1000;
-constexpr size_t kProbesMax = 64;     // that are open at once
-constexpr size_t kHostnamesMax = 16;  // that one round looks up
+constexpr size_t kProbesMax = 64;     // So many probes may be open at once.
+constexpr size_t kHostnamesMax = 16;  // One round looks up at most so many hostnames.
 
-// From a random place in the table, so that each gets its turn.
+// The walk begins at a random place in the table, so that each node gets its turn.
 std::vector<const Node*> lost_nodes(BusContext& bus) {
   std::vector<const Node*> lost;
   for (const auto& node : bus.members.others())

@@ -1,8 +1,8 @@
-// Finds nodes through cluster-seeds and announced hostnames: a cluster for a new node, and the new
-// addresses of nodes that are out of reach. The bus thread.
+// Finds nodes through cluster-seeds and announced hostnames. So a new node finds a cluster, and any
+// node finds the new addresses of nodes that are out of reach. The bus thread.
 //
-// A probe is one PING under a made-up id, on a link of its own. The callee answers it as a
-// stranger's and learns nothing. So nodes stay alone until a cluster has begun, which
+// A probe is one PING under a made-up id, on a link of its own. The callee answers it like the ping
+// of any unknown node, and learns nothing. So nodes stay alone until a cluster has begun, which
 // `redis-cli --cluster create` demands.
 #pragma once
 
@@ -15,12 +15,13 @@ namespace cobnut::cluster {
 class SeedSearch {
  public:
   void tick(BusContext& bus);
-  // This node joins no cluster by itself until its next start.
+  // Keeps this node from joining a cluster by itself until its next start.
   void stay_alone() { may_join_ = false; }
-  // Whether probes were answered, and no answer has shown a cluster. So it has yet to begin.
+  // Returns true if probes were answered, but no answer has shown a cluster. The cluster has then
+  // yet to be created.
   bool finds_no_cluster() const { return has_answer_ && !has_seen_cluster_; }
 
-  // Inputs for other links than those of probes are ignored.
+  // These four ignore the inputs of links that are not probes.
   void take(BusContext& bus, const input::LookedUp& found);
   void take(BusContext& bus, const input::Connected& connected) const;
   void take(BusContext& bus, const input::Received& received);

@@ -7,9 +7,10 @@ namespace {
 
 using Frame = std::shared_ptr<const std::string>;
 
-// A heartbeat tells of a tenth of all nodes, but at least of so many.
+// A heartbeat gossips about a tenth of all nodes, but at least about this many.
 constexpr size_t kGossipMin = 3;
-// News for all tells of more, so that the nodes of a new cluster find each other in one round.
+// A PONG to all nodes gossips about more, so that the nodes of a new cluster find each other in one
+// round.
 constexpr size_t kNewsGossipMin = 32;
 
 Frame frame_of(const BusMessage& message) {

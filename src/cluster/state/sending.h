@@ -6,15 +6,17 @@
 
 namespace cobnut::cluster {
 
-// A message with this node's header. It points into the tables, so send it before they change.
+// Returns a message with this node's header. It points into the tables, so send it before they
+// change.
 BusMessage own_message(BusContext& bus, MessageType type, Bytes data = {});
 
 void send(BusContext& bus, LinkId link, const BusMessage& message);
 void send(BusContext& bus, const Node& to, const BusMessage& message);
-// To all nodes; kPublishShard only to those of this replica set.
+// Sends the message to all nodes. A kPublishShard goes only to the nodes of this replica set.
 void broadcast(BusContext& bus, const BusMessage& message);
 
-// Does nothing while a ping is open on the link. So each PONG there answers a known ping.
+// Pings the node, unless a ping is still unanswered on its link. So each PONG there answers a known
+// ping.
 void ping(BusContext& bus, Node& node);
 void pong(BusContext& bus, LinkId link, bool with_extensions);
 void pong_to_all(BusContext& bus);

@@ -14,7 +14,9 @@ bool needs_lease(const BusContext& bus);
 
 class Serving {
  public:
+  // Makes a master of a cluster that has just started wait for news of its slots.
   void start(BusContext& bus);
+  // Renews the lease, and lets a master without keys yield to its replicas.
   void tick(BusContext& bus);
   // BusState calls one of these two after each tick and each change. They set `bus.is_down`, and
   // return until when this node may serve commands.
@@ -29,17 +31,22 @@ class Serving {
   void yield_to_replicas(BusContext& bus);
   Bytes reason_to_be_down(const BusContext& bus);
 
-  bool had_lease_ = false;      // it needed one when it was last judged
-  int64_t lease_ms_ = 0;        // its end
-  int64_t lapsed_ms_ = kNever;  // when this node saw that it had ended
-  int64_t resumes_ms_ = kForever;
-  uint64_t term_ = 0;           // In a failover group, each term begins with a new lease.
-  int64_t first_lease_ms_ = 0;  // the end of that lease, which rests on no answer
+  bool had_lease_ = false;  // This node needed a lease when it was last judged.
+  int64_t lease_ms_ = 0;    // The lease ends at this time.
+  // This node saw at this time that its lease had ended. It is kNever while the lease holds.
+  int64_t lapsed_ms_ = kNever;
+  int64_t resumes_ms_ = kForever;  // After a lapse, commands resume at this time.
+  // This is the term at the last judgement. In a failover group, each term begins with a new lease.
+  uint64_t term_ = 0;
+  // The first lease of a new master, which rests on no answer, ends at this time.
+  int64_t first_lease_ms_ = 0;
 
+  // After a start or a time in a minority, this master stays down until this time.
   int64_t down_until_ms_ = kNever;
-  Bytes reason_;  // why the cluster is down
+  Bytes reason_;  // Says why the cluster is down, or is empty.
 
-  // When this empty master has first and last told all that it has failed.
+  // This master has started empty, and first and last told all nodes at these times that it has
+  // failed.
   int64_t yielded_ms_ = kNever, yielded_last_ms_ = kNever;
 };
 

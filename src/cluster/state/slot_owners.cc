@@ -55,8 +55,8 @@ void lose_slots(BusContext& bus, const Node& taker, const SlotSet& slots) {
     record_loss(bus, lost);
 }
 
-// Also in the slots that the later master does not claim. Its record tells it which of them it
-// holds.
+// Gives the claimer all slots of the earlier masters of its replica set, also those that it does
+// not claim. Its slot record tells it which of them it holds.
 void replace_earlier_masters(BusContext& bus, Node& claimer) {
   if (!owns_as_replica_set(bus, claimer)) return;
   for (const auto& entry : bus.members.all()) {
@@ -100,7 +100,8 @@ void take_claim(BusContext& bus, Node& claimer, uint64_t epoch, Bytes map) {
   for (const Node* loser : losers) after_loss(bus, *loser, claimer);
 }
 
-// The sender of the UPDATE takes `owner` for the owner of a held slot, and goes by epochs.
+// Notes `owner` as a rival if the UPDATE gives it a slot that this master holds. The sender of the
+// UPDATE goes only by epochs.
 void note_rival(BusContext& bus, const Node& owner, const SlotsOfNode& update) {
   if (!bus.myself().is_master() || update.config_epoch <= bus.myself().config_epoch) return;
   for_each_slot(update.slots, [&](uint16_t slot) {
@@ -108,7 +109,7 @@ void note_rival(BusContext& bus, const Node& owner, const SlotsOfNode& update) {
   });
 }
 
-// Whether a master has sent this as a replica, before it won its slots.
+// Returns true if the sender sent this message as a replica, before it won its slots.
 bool is_from_before_election(const BusContext& bus, const Node& sender, const BusMessage& message) {
   const Node* master = bus.members.find(message.master);
   return sender.has_slots() && message.config_epoch < sender.config_epoch && master != nullptr &&

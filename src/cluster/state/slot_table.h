@@ -1,5 +1,5 @@
-// Who owns each slot, and which slots move to or from this node. slot_owners.h has the rules by
-// which they change hands. The bus thread owns it.
+// Records who owns each slot, and which slots move to or from this node. slot_owners.h has the
+// rules by which slots change hands. The bus thread owns it.
 #pragma once
 
 #include <map>
@@ -12,15 +12,18 @@ namespace cobnut::cluster {
 
 class SlotTable {
  public:
+  // Describes an open slot, which CLUSTER SETSLOT has marked as importing or migrating.
   struct Open {
     Node* other;
-    bool is_importing;  // false: it is migrating
+    bool is_importing;  // If it is false, the slot is migrating to `other`.
   };
 
   Node* owner(uint16_t slot) const { return owners_[slot]; }
-  void assign(uint16_t slot, Node* node);  // nullptr: to nobody
+  // Gives the slot to `node`. With nullptr, the slot has no owner afterwards.
+  void assign(uint16_t slot, Node* node);
   std::vector<uint16_t> slots_of(const Node& node) const;
-  // Gives away all slots of a node, and its part in open slots. nullptr: to nobody.
+  // Gives all slots of `from`, and its part in open slots, to `to`. With nullptr, the slots have no
+  // owner afterwards.
   void hand_over(const Node& from, Node* to);
 
   // An owner that has stopped claiming a slot keeps it here until any other node claims it. So the
@@ -28,9 +31,11 @@ class SlotTable {
   void release(uint16_t slot);
   bool is_released(uint16_t slot) const { return released_[slot]; }
   const SlotSet& released() const { return released_; }
-  // The slot map of what a node owns and has not released. It is valid until the next change.
+  // Returns the bitmap of the slots that a node owns and has not released. It is valid until the
+  // next change.
   Bytes claim_of(const Node& node);
-  // Whether `map` is that map, quickly enough for each heartbeat. It may err towards no.
+  // Returns true if `map` equals claim_of(node). It is fast enough for each heartbeat, and may
+  // wrongly return false.
   bool agrees(const Node& node, Bytes map);
 
   const std::map<uint16_t, Open>& open_slots() const { return open_slots_; }
@@ -43,17 +48,22 @@ class SlotTable {
   void set_open(uint16_t slot, Open open);
   void set_stable(uint16_t slot) { version_ += open_slots_.erase(slot); }
   void set_all_stable();
-  void redirect_open_slots(const Node& from, Node* to);  // nullptr: they end
+  // Makes `to` the other side of the slots that are open towards `from`. With nullptr, those slots
+  // become stable.
+  void redirect_open_slots(const Node& from, Node* to);
 
   size_t assigned() const { return assigned_; }
-  size_t owners() const { return owning_nodes_; }  // the number of nodes that have slots
-  uint64_t version() const { return version_; }    // rises with each change
+  // Returns the number of nodes that have slots.
+  size_t owners() const { return owning_nodes_; }
+  // Returns a number that rises with each change.
+  uint64_t version() const { return version_; }
 
  private:
   std::vector<Node*> owners_ = std::vector<Node*>(kSlots);
   SlotSet released_;
   std::map<uint16_t, Open> open_slots_;
-  std::map<const Node*, std::string> claims_;  // a cache; a change drops its owners' entries
+  // Caches the results of claim_of(). A change of a slot drops the entries of its owners.
+  std::map<const Node*, std::string> claims_;
   size_t assigned_ = 0, owning_nodes_ = 0;
   uint64_t version_ = 0;
 };

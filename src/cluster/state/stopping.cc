@@ -7,10 +7,13 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kReconnectMs = 1000;  // a node that has just started is linked by then
-constexpr int64_t kPongMs = 5;          // between two looks for an answer
-constexpr int64_t kStayMs = 1000;       // nodes that stop together have got their signals by then
-constexpr int64_t kReleaseMs = 1000;    // a change of the roster needs far less
+// A node that has just started has opened its links after this time.
+constexpr int64_t kReconnectMs = 1000;
+constexpr int64_t kPongMs = 5;  // The node looks this often for the answers to its pings.
+// Nodes that stop together have all got their signals after this time.
+constexpr int64_t kStayMs = 1000;
+// A master gets this long to change its roster, which normally takes far less.
+constexpr int64_t kReleaseMs = 1000;
 
 bool is_other_copy(const BusContext& bus, const Node& node) {
   return is_in_own_replica_set(bus, node) && !node.has(node_flag::kHandshake) && !node.only_votes &&
@@ -30,7 +33,8 @@ bool has_all_keys(const BusContext& bus, const Node& node) {
   return data_version.is_whole && is_listed;
 }
 
-// Only a node counts that has answered a ping of `since_ms` or later.
+// Returns true if this node has keys that no other copy has. Another copy counts only if it has
+// answered a ping that left at `since_ms` or later.
 bool is_last_copy(const BusContext& bus, int64_t since_ms = kNever) {
   return (bus.replication.has_keys || bus.replication.replaces_keys) &&
          std::ranges::none_of(bus.members.others(), [&](const auto& node) {
@@ -46,7 +50,8 @@ void ask_copies(BusContext& bus) {
   bus.tick_at(bus.now_ms + kPongMs);
 }
 
-// Without this replica, the replies of its master would wait until the witnesses let it be dropped.
+// Returns true if the replies of this replica's master would wait without it, until the witnesses
+// let the master drop it.
 bool holds_up_replies(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.master == nullptr || !myself.master->is_connected || bus.copy.roster == nullptr)

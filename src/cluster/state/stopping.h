@@ -1,5 +1,6 @@
-// What a node waits for before its process ends: a second copy of its keys, then the graceful
-// failover of a master, then the release of a backup. The bus thread.
+// Delays the end of the process until it is safe. The node waits first for a second copy of its
+// keys. A master then waits for a successor, and a backup until its master does without it. The bus
+// thread.
 #pragma once
 
 #include "cluster/state/handover.h"
@@ -10,7 +11,10 @@ class Stopping {
  public:
   bool is_waiting() const { return began_ms_ != kNever; }
   void begin(BusContext& bus, Handover& handover, const input::Stop& stop);
-  void advance(BusContext& bus, Handover& handover);  // at each tick while it waits
+  // Takes the next step, and sets Actions::may_stop at the end. It is called at each tick while the
+  // node waits.
+  void advance(BusContext& bus, Handover& handover);
+  // Notes that this node's master has asked for a successor, and so stops or leaves too.
   void take_handover_request() { master_goes_too_ = true; }
 
  private:
@@ -20,9 +24,9 @@ class Stopping {
   void end(BusContext& bus);
 
   int64_t began_ms_ = kNever;
-  int64_t copied_ms_ = kNever;  // when the wait for a second copy ended
-  int64_t handed_ms_ = kNever;  // when the wait for a successor ended
-  bool has_told_ = false;       // the log says that it waits
+  int64_t copied_ms_ = kNever;  // The wait for a second copy ended at this time.
+  int64_t handed_ms_ = kNever;  // The wait for a successor ended at this time.
+  bool has_told_ = false;       // The log has said that the node waits for a second copy.
   bool was_master_ = false;
   bool master_goes_too_ = false;
 };

@@ -6,7 +6,8 @@
 namespace cobnut::cluster {
 
 ClusterView view_of(const BusContext& bus);
-// Links, times and failures are not restored. REQUIRES: the tables are empty.
+// Fills the tables from nodes.conf. Links, times and failure flags are not restored. REQUIRES: the
+// tables are empty.
 void restore(BusContext& bus, const ClusterView& saved);
 
 }  // namespace cobnut::cluster

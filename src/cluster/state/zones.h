@@ -11,21 +11,26 @@
 
 namespace cobnut::cluster {
 
+// Returns true if every healthy node that balances has told its zone.
 bool places_by_zone(const BusContext& bus);
-// This master has slots and replicas, all in its own zone, and the cluster has another zone.
+// Returns true if this master has slots and replicas, all in its own zone, although the cluster has
+// another zone.
 bool is_confined_to_zone(const BusContext& bus);
 
 class Zones {
  public:
   Zones(const BusContext& bus, const std::vector<ReplicaSet>& sets);
 
-  // Each counts in the zone of `node`.
-  int64_t mates_in(const Node& master, const Node& node) const;  // that replica set's other nodes
-  int64_t unplaced(const Node& node) const;  // the nodes of replica sets that lack copies
-  int64_t masters(const Node& node) const;   // those that have slots or replicas
+  // Counts the other nodes of `master`'s replica set that are in the zone of `node`.
+  int64_t mates_in(const Node& master, const Node& node) const;
+  // Counts the nodes in the zone of `node` whose replica sets lack copies.
+  int64_t unplaced(const Node& node) const;
+  // Counts the masters in the zone of `node` that have slots or replicas.
+  int64_t masters(const Node& node) const;
 
  private:
-  std::map<std::pair<const Node*, uint64_t>, int64_t> copies_;  // by master and zone
+  // Counts the nodes for each pair of a master and a zone.
+  std::map<std::pair<const Node*, uint64_t>, int64_t> copies_;
   std::map<uint64_t, int64_t> unplaced_, masters_;
 };
 
