@@ -11,12 +11,13 @@ constexpr Bytes kSignature = "RCmb";
 constexpr uint16_t kBusVersion = 1;
 constexpr size_t kGossipBytes = 104;
 constexpr size_t kAddressBytes = 46;
-// Redis and Valkey leave 30 bytes of the header unused. Ours have a mark, a version and flags.
+// Redis and Valkey leave 30 bytes of the header unused. Cobnut puts a mark, a version, flags, the
+// backup count and the zone there.
 constexpr size_t kReservedBytes = 30;
 constexpr Bytes kOwnMark = "CBNT\1";
 constexpr uint8_t kLacksData = 1, kSyncs = 2;
-// Valkey has messages with a short header. It sends them to a node that took the place of a Valkey
-// node, until it has seen the new flags. Their types are unknown here.
+// Valkey also has messages with a short header, whose types are unknown here. It sends them to a
+// node that has replaced a Valkey node, until it has seen that node's new flags.
 constexpr size_t kShortHeaderBytes = 16;
 constexpr size_t kExtensionHeaderBytes = 8;
 
@@ -30,7 +31,7 @@ Number number_at(Bytes raw, size_t at) {  // big endian
 
 Bytes text_at(Bytes raw, size_t at, size_t bytes) { return before_zero(raw.substr(at, bytes)); }
 
-// Fills a buffer whose size is known.
+// Writes the fields of a message into a buffer whose size is known in advance.
 class MessageWriter {
  public:
   explicit MessageWriter(size_t bytes) : out_(bytes, '\0') {}
@@ -126,7 +127,7 @@ ReadError read_heartbeat(Bytes raw, uint16_t gossip, uint16_t extensions, BusMes
   return at == raw.size() ? ReadError::kNone : ReadError::kBroken;
 }
 
-// Whether the data has the length that its type asks for.
+// Returns whether `data` has the length that this type of message requires.
 bool is_whole(MessageType type, Bytes data) {
   switch (type) {
     case MessageType::kFail:

@@ -1,5 +1,5 @@
-// No sequence of messages, admin requests and broken links ends a node, or makes it write what
-// cannot be read.
+// Checks that no sequence of messages, admin requests and broken links crashes a node, or makes it
+// write a message or a nodes.conf that cannot be parsed.
 #include <vector>
 
 #include "cluster/testing/test_fuzzing.h"

@@ -41,8 +41,8 @@ class BusState::Parts {
 
  private:
   static constexpr int64_t kReviewMs = 1000;
-  // With a shorter node timeout, one save of the table makes a node look dead. With a longer one
-  // (24 days), its products could overflow.
+  // These limit the node timeout. With a shorter one, a single save of nodes.conf makes a node look
+  // dead. With a longer one (24 days), multiples of it could overflow.
   static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
   void begin();
@@ -67,7 +67,7 @@ class BusState::Parts {
   void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
   void take(const input::Saved& saved);
   void take(const BusSettings& settings);
-  void take(const input::LookedUp&) {}  // only for scaling_
+  void take(const input::LookedUp&) {}  // Only scaling_ uses this input.
   void take(const input::Stop&) {}
 
   void take_header(Node& sender, const BusMessage& message);
@@ -85,8 +85,8 @@ class BusState::Parts {
   Ownership ownership_;
   Scaling scaling_;
   Failover failover_;
-  std::optional<action::Serve> serve_;      // as it was last told
-  std::optional<NodeReadiness> readiness_;  // the same
+  std::optional<action::Serve> serve_;      // the last value that was put into Actions
+  std::optional<NodeReadiness> readiness_;  // the last value that was put into Actions
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
 };
@@ -171,20 +171,22 @@ void BusState::Parts::take(const input::Start& start) {
 }
 
 void BusState::Parts::take(const input::Tick& tick) {
-  if (tick.is_loading != bus.is_loading) return;  // Start has overtaken it.
+  if (tick.is_loading != bus.is_loading) return;  // This tick was prepared before the load ended.
   if (!bus.is_loading) bus.replication = tick;
-  // A closed gate ends the link, but not a load that has begun.
+  // A closed gate (backups/gate.h) ends the replication link, but a snapshot that is being loaded
+  // goes on loading. So the replica counts as syncing until its data stop changing.
   bus.replication.syncs |= !bus.myself().is_master() && bus.copy.is_ruled &&
                            bus.copy.gate.epoch == 0 && !tick.copy.is_still;
   if (tick.migrations_active > 0 || !bus.myself().is_master()) bus.moved_ms = bus.now_ms;
   if (tick.replaces_keys) bus.synced_before_failover_ms = kNever;
-  // Replication takes a master that has lost its address for a new one, but the data are still
-  // good.
+  // When a master loses its address, replication treats it as a new master. The replica's data are
+  // still good, so the time of the last sync is kept.
   if (!bus.myself().head().has(node_flag::kNoAddress))
     bus.synced_ms = tick.link_down_ms == kForever ? bus.synced_before_failover_ms
                                                   : bus.now_ms - tick.link_down_ms;
   bus.next_tick_ms = bus.now_ms + bus.tick_ms();
-  // After this process stood still, the answers of the others may wait in its sockets.
+  // If this process was suspended, the answers of other nodes may still wait in its sockets. So
+  // this tick does not judge their silence.
   was_stopped_ = !was_stopped_ && ticked_ms_ != kNever &&
                  bus.since(ticked_ms_) > bus.tick_ms() + bus.timeout_ms() / 4;
   ticked_ms_ = bus.now_ms;
@@ -219,13 +221,14 @@ void BusState::Parts::take(const input::Received& received) {
     if (bus.settings.closes_link_on_drop) close_link(bus, link);
     return;
   }
-  // It is for failover_, on a link that belongs to no node.
+  // step() passes such a message to failover_. It arrives on a link that belongs to no node.
   if (message.type == MessageType::kModule && is_peer_message(message.data)) return;
   if (Node* sender = identify_sender(bus, link, message)) {
     take_header(*sender, message);
     take_body(*sender, link, message);
   }
-  // The PONG follows any UPDATE. So a replaced master knows it before its lease is renewed.
+  // The PONG is sent after any UPDATE, so a replaced master learns of its successor before the PONG
+  // renews its lease.
   const bool asks = message.type == MessageType::kPing || message.type == MessageType::kMeet;
   if (asks && bus.links.contains(link)) pong(bus, link, sender_takes_extensions(message));
 }
@@ -239,7 +242,8 @@ void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.zone = message.zone;
   if (std::exchange(sender.backup_count, message.backup_count) != message.backup_count)
     bus.changed_view();
-  // The flag means more for a master, so it does not count in a message from its time as a replica.
+  // `lacks_data` means more for a master than for a replica. So it is ignored if the role in the
+  // message differs from the sender's role in the table.
   sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
   if (message.current_epoch > bus.current_epoch) {
     bus.current_epoch = message.current_epoch;
@@ -300,7 +304,7 @@ void BusState::Parts::take(const input::Saved& saved) {
                : "This node takes no part in elections until it can save its cluster-config-file");
 }
 
-// Draws the consequences of what the step has changed.
+// Runs the rules that depend on what this step has changed, and adds their actions.
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
@@ -332,8 +336,10 @@ void BusState::Parts::settle_data() {
 
 void BusState::Parts::settle_serving() {
   action::Serve serve = serving_.judge(bus);
-  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
-  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                        // rule 5 of backups
+  // A lease must end before a replica can win an election (I24).
+  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());
+  // A master that has promised a later epoch must not serve (rule 5 of cluster/backups/README.md).
+  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);
   serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
 }
@@ -361,10 +367,11 @@ void BusState::step(const Input& input, Timestamp now, Actions* actions) {
   const uint64_t vote = bus.last_vote_epoch, promise = bus.copy.promise.epoch();
   const uint64_t config_epoch = bus.myself().config_epoch, current_epoch = bus.current_epoch;
   parts_->step(input);
-  ASSERT(actions->saves || bus.current_epoch <= current_epoch);         // I26
-  ASSERT(actions->saves || bus.last_vote_epoch <= vote);                // I26
-  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);  // I26
-  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);        // I26
+  // A step that raises an epoch, votes or promises must also save nodes.conf (I26).
+  ASSERT(actions->saves || bus.current_epoch <= current_epoch);
+  ASSERT(actions->saves || bus.last_vote_epoch <= vote);
+  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);
+  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);
   bus.actions = nullptr;
 }
 

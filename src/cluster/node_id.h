@@ -1,4 +1,4 @@
-// The name of a node or a group: 40 hex digits, without memory of their own.
+// NodeId holds the id of a node or a replica set: 40 hex digits, stored without an allocation.
 #pragma once
 
 #include <array>

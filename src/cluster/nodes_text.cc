@@ -30,7 +30,7 @@ constexpr std::pair<uint16_t, Bytes> kFlagNames[] = {{node_flag::kMyself, "mysel
                                                      {node_flag::kHandshake, "handshake"},
                                                      {node_flag::kNoAddress, "noaddr"},
                                                      {node_flag::kNoFailover, "nofailover"},
-                                                     // These are only read.
+                                                     // Only the parser uses the entries below.
                                                      {node_flag::kMaster, "primary"},
                                                      {node_flag::kReplica, "replica"},
                                                      {0, "noflags"}};
@@ -44,7 +44,7 @@ std::string flags_text(uint16_t flags) {
   return text.empty() ? "noflags" : text;
 }
 
-// `extras` follows the address.
+// Returns the line for one node. `extras` is inserted after the address.
 std::string line_of(const ClusterView& view, const NodeView& node, uint16_t port,
                     const std::string& extras) {
   std::string line =
@@ -64,7 +64,8 @@ std::string line_of(const ClusterView& view, const NodeView& node, uint16_t port
   return line;
 }
 
-// Removes the text up to the first of the separators, and that one too. Returns that text.
+// Removes the text up to and including the first separator. Returns that text without the
+// separator.
 Bytes cut(Bytes& text, Bytes separators) {
   const Bytes front = text.substr(0, text.find_first_of(separators));
   text.remove_prefix(std::min(text.size(), front.size() + 1));
@@ -89,7 +90,7 @@ Error is_no(Bytes word, const char* what) {
   return {"'" + printable(word, kQuotedBytesMax) + "' is not a valid " + what};
 }
 
-// ip:port[@bus port][,hostname[,name=value]...]
+// Parses "ip:port[@bus port][,hostname[,name=value]...]".
 bool read_address(Bytes text, NodeView* node) {
   Bytes ports = cut(text, ",");
   const size_t colon = ports.rfind(':');
@@ -122,14 +123,14 @@ bool read_flags(Bytes text, NodeView* node) {
   return !node->has(node_flag::kMaster) || !node->has(node_flag::kReplica);
 }
 
-// group,promise,trust
+// Parses "id of the replica set,promised epoch,trust".
 bool read_copy(Bytes text, SavedCopy* copy) {
   copy->group_id = cut(text, ",");
   return is_node_id(copy->group_id) && read_number(cut(text, ","), UINT64_MAX, &copy->promise) &&
          read_number(text, static_cast<uint64_t>(Trust::kAll), &copy->trust);
 }
 
-// group,promise,epoch of the roster,its serial,whether it has backups
+// Parses "id of the replica set,promised epoch,roster's epoch,roster's serial,has backups".
 bool read_witness(Bytes text, SavedWitness* witness) {
   witness->group_id = cut(text, ",");
   return is_node_id(witness->group_id) &&
@@ -221,7 +222,7 @@ class ConfReader {
     return Ok{};
   }
 
-  // [slot->-id] or [slot-<-id]
+  // Parses an open slot: "[slot->-id]" if it is migrating, or "[slot-<-id]" if it is importing.
   Status read_move(Bytes word) {
     const size_t dash = std::min(word.find(kMigrates), word.find(kImports));
     uint16_t slot = 0;
@@ -247,8 +248,8 @@ class ConfReader {
   }
 
   ClusterView view_ = {.nodes = std::vector<NodeView>(1)};  // the first place is for this node
-  std::map<Bytes, uint16_t> indexes_;                       // by id
-  std::map<uint16_t, Bytes> moves_;                         // the arrow and the id, by slot
+  std::map<Bytes, uint16_t> indexes_;                       // the index in view_.nodes, by node id
+  std::map<uint16_t, Bytes> moves_;  // the arrow and the node id of each open slot
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
-// The table of nodes as text: the reply of CLUSTER NODES, and nodes.conf. Any thread, no state.
+// Converts the node table to and from text, for the reply of CLUSTER NODES and for nodes.conf. The
+// functions have no state, so any thread may call them.
 #pragma once
 
 #include <string>
@@ -9,19 +10,19 @@
 
 namespace cobnut::cluster {
 
-// Whether a line can hold this IP or hostname, or this name of a node. No other text enters the
-// table.
+// These return whether an IP or hostname, or the name of a node, can stand in a line without
+// breaking its format. The node table accepts only such text.
 bool is_host_text(Bytes text);
 bool is_name_text(Bytes text);
 
-// A line of CLUSTER NODES or CLUSTER REPLICAS, without its end. `tls`: the client has TLS, and gets
-// such ports.
+// Returns one line of CLUSTER NODES or CLUSTER REPLICAS, without the newline. If `tls` is true, the
+// client uses TLS and is shown the TLS ports.
 std::string node_line(const ClusterView& view, const NodeView& node, bool tls = false);
 std::string nodes_reply(const ClusterView& view, bool tls = false);
 
 std::string write_nodes_conf(const ClusterView& view);
-// Also reads the files of Redis and Valkey. An error names the line. A text without a line for this
-// node is an error, so the caller treats an empty file as no file.
+// Parses a nodes.conf of Cobnut, Redis or Valkey. An error names the line. A text without a line
+// for this node is an error, so the caller must treat an empty file as a missing one.
 Result<ClusterView> read_nodes_conf(Bytes text);
 
 }  // namespace cobnut::cluster

@@ -1,4 +1,4 @@
-// A nodes.conf is refused, or a node can start from it.
+// Checks that every nodes.conf is either refused, or lets a node start.
 
 #include "cluster/testing/test_fuzzing.h"
 

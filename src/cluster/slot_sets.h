@@ -1,4 +1,4 @@
-// Sets of slots as ranges and as text. Any thread, no state.
+// Converts sets of slots to and from ranges and text. Any thread may call these functions.
 #pragma once
 
 #include <optional>
@@ -11,13 +11,14 @@
 namespace cobnut::cluster {
 
 SlotSet slots_in(std::span<const SlotRange> ranges);
-std::vector<SlotRange> ranges_of(const SlotSet& slots);  // ascending
+std::vector<SlotRange> ranges_of(const SlotSet& slots);  // The ranges are in ascending order.
 
 std::string ranges_text(const SlotSet& slots, char separator = ' ');  // "0-99 200-200"
-// Nothing: the text has no range, or its ranges do not ascend.
+// Parses the result of ranges_text(). Returns nullopt if the text is malformed, has no range, or
+// has ranges that do not ascend.
 std::optional<SlotSet> read_ranges(Bytes text, char separator = ' ');
 
-// Takes the text before the separator off the front.
+// Removes the first field and its separator from `text`, and returns the field.
 Bytes cut_field(Bytes* text, char separator);
 
 template <typename Visit>
@@ -27,7 +28,7 @@ void for_each_slot(const SlotSet& slots, const Visit& visit) {
     if (slots[slot]) visit(static_cast<uint16_t>(slot));
 }
 
-// The slots of the set for which `is_chosen` says true.
+// Returns the slots of the set for which `is_chosen` returns true.
 template <typename Predicate>
 SlotSet slots_where(const SlotSet& slots, const Predicate& is_chosen) {
   SlotSet chosen;

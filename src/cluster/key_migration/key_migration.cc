@@ -26,7 +26,8 @@
 namespace cobnut {
 namespace {
 
-// A batch ends at one of these. So the shard is held briefly, and the replies fit into the socket.
+// A batch ends at either limit. So the shard is held only briefly, and the replies fit into the
+// socket's buffer.
 constexpr size_t kMigrateBatchKeys = 256;
 constexpr size_t kBatchBytes = 256 << 10;
 
@@ -34,12 +35,14 @@ struct Copy {
   Key key;
   std::string ttl_ms;
   std::string payload;
-  std::string valkey_payload;  // for a target that refuses `payload`; empty: there is no other form
+  // This form is tried if the target refuses `payload`. It is empty if there is no other form.
+  std::string valkey_payload;
 };
 
 Bytes trailer_of(const Entry& entry) { return entry.has_map_ttl() ? rdb::kMapTtlAux : Bytes(); }
 
-// Redis and Valkey each have a form of their own for a hash whose fields have deadlines.
+// Redis and Valkey serialize a hash with field TTLs differently. Returns Valkey's form for such a
+// hash, and an empty string for any other value.
 std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
   constexpr uint16_t kValkeyVersion = 80;
   if (static_cast<rdb::ValueType>(payload[0]) != rdb::ValueType::kHashMetadata) return {};
@@ -50,7 +53,7 @@ std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
   return out.finish();
 }
 
-// Nothing: all members of the value have expired.
+// Returns nullopt if all members of the value have expired.
 std::optional<Copy> copy_to_migrate(const Key& key, const Entry& entry, int64_t now_ms) {
   std::optional<std::string> payload = rdb::dump(entry, now_ms, trailer_of(entry));
   if (!payload) return std::nullopt;
@@ -75,7 +78,8 @@ class Transfer {
     if (!has_some()) return {false, error_};
     if (!await_stores() || !connect()) return {true, error_};
     close_slots(true);
-    sequencer().await_running_scripts();  // they were let in before, and may use any key (I23)
+    // A script that began before the slots closed may still use any key (I23).
+    sequencer().await_running_scripts();
     const bool is_drained = drain_outbox();
     for (const auto& [shard, keys] : wanted_) {
       if (is_drained) send(shard, keys);
@@ -107,12 +111,14 @@ class Transfer {
     return server_.cluster.slots.is_closed(slot_of(key.position));
   }
 
+  // Returns whether the key has a write that its store has not got yet.
   // REQUIRES: its shard is held.
   bool is_unsent(const Key& key) const {
     return migration_.db == 0 && server_.shards.of(key.position).outbox.find(key.bytes) != nullptr;
   }
 
-  // Strays do not wait, since their slot has left already.
+  // Waits until keys may leave this node (awaits_stores()). Strays, the keys that were left behind
+  // in a lost slot, do not wait, since their slot has left already.
   bool await_stores() {
     if (!server_.cluster.shows_slots() ||
         migration_.if_exists == KeyMigration::IfExists::kKeepsTarget)
@@ -125,8 +131,8 @@ class Transfer {
     return true;
   }
 
-  // The target may write to the store as soon as it has a key, so that must have our writes first.
-  // No new ones come, since the slots are closed.
+  // Waits until the stores have all writes to these keys, because the target may write to a store
+  // as soon as it has a key. No new writes come, since the slots are closed.
   bool drain_outbox() {
     if (server_.stores.all().empty()) return true;
     const int64_t until_ms = monotonic_clock_ms() + migration_.to.timeout_ms;
@@ -146,8 +152,9 @@ class Transfer {
     return (!has_unsent && await_backups(until_ms)) || fail(err::kMigrateUnsent);
   }
 
-  // A successor that still had the entry of a key would keep that key and take writes to it. They
-  // would be hidden by the target's copy.
+  // Waits until the backups know that the outbox entries are gone. A successor that still had a
+  // key's entry would keep that key and accept writes to it, which the target's copy would then
+  // hide.
   bool await_backups(int64_t until_ms) {
     const BackupState& backups = server_.backups;
     if (!backups.gates_replies.load()) return true;
@@ -180,10 +187,12 @@ class Transfer {
     return *line == "+OK" || fail_by_target(*line);
   }
 
-  // It awaits each reply, so that no key goes into the wrong database.
+  // Connects, logs in and selects the database. It awaits each reply, so that no key goes into the
+  // wrong database.
   bool connect() {
     using enum MigrateLink::Opening;
-    // Without TLS, Redis notices a refusal only when it writes. Tools know its words.
+    // Without TLS, Redis notices a refused connection only when it writes. Tools expect that error
+    // text.
     if (const MigrateLink::Opening opening = link_.open(migration_.to); opening != kDone)
       return fail(opening == kRefused && !migration_.to.tls ? err::kMigrateWrite
                                                             : err::kMigrateConnect);
@@ -196,7 +205,8 @@ class Transfer {
     return true;
   }
 
-  // A command that has missed this holds its shard, and so ends before serialize() begins.
+  // A command that began before its slot closed holds its shard, so it ends before serialize()
+  // begins.
   void close_slots(bool closed) {
     for (const auto& [shard, keys] : wanted_) {
       for (const Key& key : keys) server_.cluster.slots.set_closed(slot_of(key.position), closed);
@@ -229,7 +239,7 @@ class Transfer {
     return std::exchange(left, left.subspan(count)).first(count);
   }
 
-  // Takes a batch off the front of `left`.
+  // Serializes a batch of keys, and removes them from the front of `left`.
   std::vector<Copy> serialize(size_t shard, std::span<const Key>& left) {
     Keyspace& keyspace = server_.shards[shard]->keyspace;
     std::vector<Copy> copies;
@@ -254,7 +264,7 @@ class Transfer {
     return copies;
   }
 
-  // Returns those that the target has refused, and may take in their other form.
+  // Sends RESTORE for each copy. Returns the refused ones that can be retried in Valkey's form.
   std::vector<Copy> restore(std::vector<Copy> copies) {
     using enum KeyMigration::IfExists;
     const Bytes command = server_.cluster.shows_slots() ? "RESTORE-ASKING" : "RESTORE";
@@ -283,8 +293,9 @@ class Transfer {
     return is_linked ? refused : std::vector<Copy>();
   }
 
-  // The target may have a copy of these keys. If they changed here and were then evicted, ASK would
-  // lead to that older copy. Keys whose store has them leave now, since the target can load them.
+  // Returns which of these unconfirmed keys must be removed here anyway. The target may have a copy
+  // of them. If they changed here and were then evicted, ASK would lead to that older copy. So the
+  // keys that a store has are removed now, since the target can load them from there.
   std::vector<Key> rows_among(size_t shard, std::vector<Key> keys) {
     if (migration_.copies) return {};
     with_shard(server_, shard, [&] {
@@ -297,10 +308,10 @@ class Transfer {
     return keys;
   }
 
-  // This is a write, so it waits for the end of a pause.
+  // Removing keys is a write, so it waits while writes are paused.
   void remove(size_t shard, std::span<const Key> keys) {
     constexpr std::chrono::milliseconds kPausePoll{1};
-    for (const Key& key : keys) ASSERT(is_closed(key));  // I23
+    for (const Key& key : keys) ASSERT(is_closed(key));  // so no command has changed it (I23)
     for (bool waits = !keys.empty(); waits;) {
       with_shard(server_, shard, [&](Effects* effects) {
         const bool may = may_go_on();
@@ -317,7 +328,7 @@ class Transfer {
   const KeyMigration& migration_;
   MigrateLink& link_;
   ByShard wanted_;
-  ByShard stored_;    // at the target, and to be removed here
+  ByShard stored_;    // the keys that the target has stored, and that are to be removed here
   ByShard in_doubt_;  // sent, but the target has neither confirmed nor refused them
   std::string error_;
 };

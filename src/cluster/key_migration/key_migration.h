@@ -1,13 +1,13 @@
-// Moves some keys to another server, while no shard and no loop waits for the network:
+// migrate() moves keys to another server, for MIGRATE. No shard and no loop waits for the network:
 //
 //   1. It connects and logs in.
-//   2. It closes the slots of the keys, so that nobody changes them (I23).
+//   2. It closes the slots of the keys, so commands that could change them wait (I23).
 //   3. It serializes a batch of keys with their shard held, sends RESTORE for each, and reads the
 //      replies. It repeats that until all are sent. Cold values are loaded before their batch.
 //   4. It removes the keys for which the target has said OK. All others stay.
 //   5. It opens the slots.
 //
-// Owner: the migrator's thread.
+// It runs on the thread of KeyMigrator.
 #pragma once
 
 #include <cstdint>
@@ -22,14 +22,14 @@ class MigrateLink;
 struct Server;
 
 struct KeyMigration {
-  enum class IfExists : uint8_t {  // the target has such a key already
+  enum class IfExists : uint8_t {  // what happens if the target already has the key
     kFails,
     kReplaces,
-    kKeepsTarget,  // the target's is newer, so ours is removed
+    kKeepsTarget,  // the target's key is newer, so it stays and the local one is removed
   };
 
   ConnectOptions to;
-  std::vector<std::string> login;  // the arguments after AUTH; empty: none is sent
+  std::vector<std::string> login;  // the arguments of AUTH, or empty if no AUTH is sent
   int db = 0;
   int64_t target_db = 0;
   std::vector<std::string> keys;
@@ -40,10 +40,10 @@ struct KeyMigration {
 
 struct KeyMigrationResult {
   bool had_keys = true;
-  std::string error;  // the first one, as a reply; empty: none
+  std::string error;  // the first error as the text of a reply, or empty after a success
 };
 
-// REQUIRES: the thread is no loop, and no other migration runs.
+// REQUIRES: the calling thread is not an event loop, and no other key migration runs.
 KeyMigrationResult migrate(Server& server, const KeyMigration& migration, MigrateLink& link);
 
 }  // namespace cobnut

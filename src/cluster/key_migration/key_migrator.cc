@@ -15,12 +15,12 @@ namespace {
 
 constexpr size_t kMigrateLinksMax = 16;
 constexpr int64_t kLinkIdleMs = 10'000;  // a link that is idle for this long is closed
-// For idle links, and between two attempts to send strays.
+// The thread checks this often for idle links, and retries sending stray keys.
 constexpr int64_t kMigratorTickMs = 1000;
 constexpr size_t kStrayKeys = 1024;  // most stray keys that one migration sends
 constexpr int64_t kStrayTimeoutMs = 2000;
 constexpr int64_t kWarnEveryMs = 60'000;
-// Between two migrations in a row, so that the commands that have waited get their turn.
+// The thread pauses this long between two migrations, so that waiting commands get their turn.
 constexpr std::chrono::milliseconds kBreak{1};
 
 }  // namespace
@@ -79,7 +79,7 @@ void KeyMigrator::end() {
   worker_.stop();
 }
 
-// ---- its thread
+// ---- the migrator's thread
 
 void KeyMigrator::work() {
   MutexLock lock(mutex_);
@@ -143,7 +143,7 @@ void KeyMigrator::retry_strays() {
   strays_due_ms_ = monotonic_clock_ms() + kMigratorTickMs;
 }
 
-// Ok: no key of the slot is a stray any more.
+// Sends the slot's stray keys to its owner. Returns Ok when no key of the slot is a stray any more.
 Status KeyMigrator::send_strays_now(uint16_t slot, KeyMigration migration) {
   const size_t shard = server_.shards.index_of_slot(slot);
   for (; server_.replication.role_epoch.load() == migration.role_epoch;

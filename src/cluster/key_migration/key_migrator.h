@@ -1,5 +1,6 @@
-// The thread that runs migrations (key_migration.h), one after the other. It starts with the first
-// one. A client has at most one in the queue, since it waits for the reply. Any thread may call it.
+// KeyMigrator owns the thread that runs key migrations (key_migration.h), one after the other. The
+// thread starts with the first migration. A client has at most one migration in the queue, since it
+// waits for the reply. Any thread may call this class.
 #pragma once
 
 #include <atomic>
@@ -18,8 +19,8 @@
 
 namespace cobnut {
 
-// The arguments after AUTH with which a node logs in at other nodes, as it would at its master.
-// Empty: there is no password.
+// Returns the arguments of AUTH with which this node logs in at other nodes, as it would at its
+// master. The result is empty if there is no password.
 std::vector<std::string> login_of_node(const Options& options);
 
 class KeyMigrator {
@@ -29,22 +30,23 @@ class KeyMigrator {
   KeyMigrator(const KeyMigrator&) = delete;
   KeyMigrator& operator=(const KeyMigrator&) = delete;
 
-  // `done` is called once, on any thread.
+  // submit() queues a migration. It calls `done` exactly once, on any thread.
   using Done = std::function<void(const KeyMigrationResult&)>;
   void submit(KeyMigration migration, Done done);
 
-  // Strays are keys that were left in a migrating slot when another master took it. They are sent
-  // to the owner of the slot, again and again until it has them (I25). Only a loop may call it
-  // (I21).
+  // Strays are keys that were left in a migrating slot when another master took it. This sends them
+  // to the slot's new owner, and retries until that has them (I25). It reads the options, so only a
+  // loop may call it (I21).
   void send_strays(uint16_t slot);
   bool has_strays();
 
-  // Commands look for closed slots while MIGRATE or a migration of whole slots has closed some.
+  // Counts that a key or slot migration has closed or reopened its slots. Commands check for closed
+  // slots only while the count is above 0.
   void count_closed(bool closes);
 
-  size_t links() const { return link_count_.load(); }  // connections that stay open for reuse
-  // Running and queued migrations fail. REQUIRES: the loops still run, and nobody keeps a shard for
-  // ever.
+  size_t links() const { return link_count_.load(); }  // the connections that stay open for reuse
+  // Stops the thread, and makes running and queued migrations fail.
+  // REQUIRES: the loops still run, and no thread holds a shard for ever.
   void end();
 
  private:
@@ -61,11 +63,13 @@ class KeyMigrator {
 
   Mutex mutex_;
   std::deque<std::pair<KeyMigration, Done>> queue_ GUARDED_BY(mutex_);
-  std::map<uint16_t, KeyMigration> strays_ GUARDED_BY(mutex_);  // by slot; without target and keys
+  // For each slot with strays, the migration that sends them. Its target and keys are filled in at
+  // each attempt.
+  std::map<uint16_t, KeyMigration> strays_ GUARDED_BY(mutex_);
   int closings_ GUARDED_BY(mutex_) = 0;
   int64_t strays_due_ms_ GUARDED_BY(mutex_) = 0;
 
-  // -- its thread
+  // -- only the migrator's thread uses these
   std::map<std::pair<std::string, int64_t>, MigrateLink> links_;  // by host and port
   int64_t warns_from_ms_ = 0;
 };

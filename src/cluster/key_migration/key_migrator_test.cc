@@ -1,4 +1,4 @@
-// Migrations towards a socket on which the test plays the target.
+// Tests key migrations against a socket on which the test plays the target.
 #include "cluster/key_migration/key_migrator.h"
 
 #include <doctest/doctest.h>
@@ -27,7 +27,7 @@ class Target {
     getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &size);
     return ntohs(address.sin_port);
   }
-  // Reads until this has come.
+  // Reads until `part` has arrived.
   void expect(Bytes part) {
     if (link_ < 0) link_ = accept(readable(listener_), nullptr, nullptr);
     for (std::string got; got.find(part) == std::string::npos;) {
@@ -110,7 +110,7 @@ TEST_CASE_FIXTURE(Moving, "migrator: keys that were left in a migrating slot go 
   target.expect("{a}2");
   CHECK_EQ(node.ask("count"), ":2\r\n");
   target.say("+OK\r\n-BUSYKEY it has a newer one\r\n");
-  begin();  // it ends after them
+  begin();  // This migration ends only after the stray keys were sent.
   CHECK_EQ(error.get(), "");
   CHECK_EQ(node.ask("count"), ":0\r\n");
 }

@@ -92,7 +92,7 @@ TlsSession::Step MigrateLink::receive_some(std::span<char> room) {
   return {got < 0 && errno == EAGAIN ? kWantsRead : kFailed};
 }
 
-// Waits for what the last step wants.
+// Waits until the socket is ready for what the last read or write needs. Returns false on failure.
 bool MigrateLink::may_go_on(TlsSession::Outcome outcome) {
   using enum TlsSession::Outcome;
   if (outcome == kWantsRead) return await(POLLIN);
@@ -146,7 +146,7 @@ std::optional<std::string> MigrateLink::read_line() {
   }
   std::string line(found);
   in_.erase(0, in_.size() - unread.size());
-  // Something else than a Redis has answered, and must not be taken to have stored a key.
+  // Any other line comes from a server that is not Redis. It must not count as having stored a key.
   if (line != "+OK" && !line.starts_with('-')) {
     close();
     return std::nullopt;

@@ -1,5 +1,5 @@
-// A connection on which MIGRATE sends requests and reads replies of one line. Each call waits, for
-// at most the timeout without progress. Owner: the migrator's thread.
+// The connection on which MIGRATE sends requests and reads one-line replies. Its calls block, and
+// fail after the timeout passes without progress. Only the thread of KeyMigrator uses it.
 #pragma once
 
 #include <cstdint>
@@ -27,19 +27,19 @@ class MigrateLink {
   enum class Opening : uint8_t {
     kDone,
     kRefused,  // the network has answered that nobody is there
-    kFailed,   // the name is unknown, the time is over, or the handshake has failed
+    kFailed,   // the name is unknown, the timeout has passed, or the TLS handshake has failed
   };
 
-  // All three close the link if they fail.
-  Opening open(const ConnectOptions& to);  // with to.tls; keeps a connection that is still good
-  bool flush();                            // sends what was added
-  std::optional<std::string> read_line();  // "+OK", or an error with its "-"
+  // The next three functions close the link if they fail.
+  Opening open(const ConnectOptions& to);  // connects, or reuses a connection that is still good
+  bool flush();                            // sends the requests that add() has buffered
+  std::optional<std::string> read_line();  // returns "+OK", or an error with its leading "-"
 
   void add(std::span<const Bytes> argv);
   bool is_open() const { return fd_ >= 0; }
 
   int64_t db = 0;       // the selected database
-  int64_t used_ms = 0;  // monotonic
+  int64_t used_ms = 0;  // monotonic time of the last use
 
  private:
   Opening connect(ConnectOptions to, const std::string& address);
@@ -52,7 +52,7 @@ class MigrateLink {
 
   const std::function<bool()> gives_up_;
   int fd_ = -1;
-  std::shared_ptr<TlsSession> tls_;  // nullptr: the link is plain
+  std::shared_ptr<TlsSession> tls_;  // nullptr if the link has no TLS
   int64_t timeout_ms_ = 0;
   std::string in_, out_;
 };

@@ -1,4 +1,4 @@
-// What slots and the lease of a master mean for a command. The slot of "a" is 15495.
+// Tests how slot states and a master's lease affect commands. The slot of "a" is 15495.
 #include "executor/admission/redirects.h"
 
 #include <doctest/doctest.h>

@@ -18,10 +18,10 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kDropKeys = 256;        // between two looks at the clock
-constexpr int64_t kFirstSliceUs = 1000;  // for which change_slots() drops keys itself
+constexpr size_t kDropKeys = 256;        // how many keys are dropped between two reads of the clock
+constexpr int64_t kFirstSliceUs = 1000;  // how long change_slots() itself drops keys
 
-// False: the slot is empty now.
+// Drops up to kDropKeys keys of the slot. Returns false if the slot is empty now.
 bool drop_some(Server& server, uint32_t slot, Effects* effects) {
   std::vector<std::string> names;
   Keyspace& keyspace = server.shards[server.shards.index_of_slot(slot)]->keyspace;
@@ -34,10 +34,10 @@ bool drop_some(Server& server, uint32_t slot, Effects* effects) {
 
 void settle_keys(Server& server, const SlotChange& change, SlotState before, Effects* effects) {
   const size_t shard = server.shards.index_of_slot(change.slot);
-  if (server.replication.is_replica.load()) return;  // its master says which keys go
+  if (server.replication.is_replica.load()) return;  // a replica's master deletes its keys
   std::vector<uint16_t>& lost = server.cluster.lost[shard];
   if (is_owned(change.state) || change.state == SlotState::kImporting) {
-    // The slot comes back before it was empty. Its old keys must not be taken for new ones.
+    // The slot may come back before all its old keys were dropped. They must not pass for new ones.
     for (bool more = std::erase(lost, change.slot) > 0; more;)
       more = drop_some(server, change.slot, effects);
   } else if (change.drops_keys &&
@@ -47,7 +47,8 @@ void settle_keys(Server& server, const SlotChange& change, SlotState before, Eff
   }
 }
 
-// A slot that was taken by force has left entries behind. They must not be sent if it comes back.
+// A slot that was taken by force can leave unsent writes in the outbox. They must not be sent to
+// the store if the slot comes back.
 void set_lost_entries_aside(Server& server, const Shard& shard, Effects* effects) {
   if (server.replication.is_replica.load()) return;
   for (const auto& [key, entry] : shard.outbox.entries()) {
@@ -69,15 +70,15 @@ void end_shard_channels(Server& server) {
   }
 }
 
-// Replies that wait for the lease will never leave.
+// If the lease has already ended, the replies that wait for its renewal must never be sent.
 void count_lease_loss(Server& server) {
   if (monotonic_clock_ms() < server.cluster.serves_until_ms.load()) return;
   server.cluster.lease_losses.fetch_add(1);
   server.resume_clients();
 }
 
-// A failover group has all slots for good, so no key goes and no client is redirected. Only the
-// loss of the master's role counts.
+// A failover group always has all slots, so no key is dropped and no client is redirected. Only the
+// loss of the master's role matters.
 void change_slots_of_member(Server& server, std::span<const SlotChange> changes) {
   bool loses = false;
   for (const SlotChange& change : changes) {
@@ -136,7 +137,8 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
 void set_serving(Server& server, bool is_down, int64_t until_ms) {
   ClusterState& cluster = server.cluster;
   const bool goes_down = is_down && !cluster.is_down.load();
-  // In this order no loop sees a state in which it would serve more than before or after.
+  // The assignments below are ordered so that no loop sees a state in which it would serve more
+  // than before or after the change.
   if (goes_down) count_lease_loss(server);
   if (is_down) cluster.is_down.store(true);
   // Replicator::judge() ends this pause.

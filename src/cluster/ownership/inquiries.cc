@@ -14,9 +14,11 @@ void send_inquiry(BusContext& bus, const Node& to, const Inquiry& inquiry) {
   send(bus, to, own_message(bus, MessageType::kModule, write_inquiry(inquiry)));
 }
 
-// A master with backups vouches only for what its data say. Its table may be all that it has left.
+// With backups, a master states only the slots that its record shows as held. Its node table alone
+// may be out of date.
 Statement own_statement(const BusContext& bus) {
-  ASSERT(leads(bus) && !bus.ownership.needs_write);  // rule 2
+  // Only a leading master whose record is written makes a statement (rule 2 of README.md).
+  ASSERT(leads(bus) && !bus.ownership.needs_write);
   const SlotRecord& record = bus.ownership.record;
   Statement statement = {.given = record.given};
   for (const uint16_t slot : bus.slots.slots_of(bus.myself()))
@@ -27,8 +29,8 @@ Statement own_statement(const BusContext& bus) {
   return statement;
 }
 
-// The masters to which the table gives slots that this group has granted. A target that cannot be
-// asked is taken at its word.
+// Returns the masters that own, by the node table, slots that this replica set has given away. If
+// such an owner cannot be asked for a statement, its claim is believed and the loss is recorded.
 std::set<const Node*> takers_of_given_slots(BusContext& bus) {
   std::set<const Node*> takers;
   record_loss(bus, slots_where(bus.ownership.record.given, [&](uint16_t slot) {
@@ -40,8 +42,8 @@ std::set<const Node*> takers_of_given_slots(BusContext& bus) {
   return takers;
 }
 
-// The masters of the groups from which slots have arrived. Those slots are settled whose source no
-// longer exists, or cannot be asked.
+// Returns the masters of the replica sets from which slots have arrived. If a source no longer
+// exists or cannot be asked, its slots are settled at once.
 std::set<const Node*> sources_of_arrived_slots(BusContext& bus) {
   std::set<const Node*> sources;
   SlotSet settled;
@@ -58,8 +60,9 @@ std::set<const Node*> sources_of_arrived_slots(BusContext& bus) {
   return sources;
 }
 
-// Only an operator can make two groups hold one slot. Then the higher epoch wins, as in Redis. A
-// group with backups gets a new epoch at each start, so between two of these the later gain wins.
+// Returns whether the rival wins a slot that both replica sets hold, which only an operator can
+// bring about. The higher epoch wins, as in Redis. But a replica set with backups gets a new epoch
+// at each start, so between two of those this master keeps the slot if it has gained slots later.
 bool outranks(const BusContext& bus, const Node& rival, const Statement& statement) {
   if (bus.copy.is_outdated) return true;
   const bool compares_gains = bus.copy.is_ruled && statement.gained_ms != 0;
@@ -74,7 +77,8 @@ bool leads(const BusContext& bus) {
   return bus.myself().is_master() && !copy.is_deposed() && (!copy.is_ruled || copy.term != 0);
 }
 
-// Without backups there is nobody to ask, and only the disk must have the last change.
+// Without backups no replica has to confirm anything, so the proof is only that the disk has the
+// last change.
 uint64_t ask_for_proof(BusContext& bus) {
   OwnershipState& state = bus.ownership;
   state.needs_write |= bus.copy.is_ruled;
@@ -132,7 +136,8 @@ void Inquiries::ask(BusContext& bus) {
     const Sent sent = earlier != before.end() ? earlier->second : Sent{.began_ms = bus.now_ms};
     bool is_rival = rivals.contains(node->id) && node->is_master() &&
                     node->config_epoch >= bus.myself().config_epoch;
-    // Others follow the rival's claim meanwhile. A statement can still end a wrong answer to it.
+    // While this master waits, other nodes follow the rival's claim. So after a node timeout it
+    // takes a higher epoch. If that was wrong, a later statement still corrects it.
     const bool is_silent = bus.copy.is_ruled && bus.since(sent.began_ms) >= bus.timeout_ms();
     if (is_rival && (node->predates_records() || is_silent)) {
       state.wants_epoch = true;
@@ -142,7 +147,8 @@ void Inquiries::ask(BusContext& bus) {
     if (is_rival || takers.contains(node.get())) {
       pursue(bus, *node, sent, 0);
     } else if (sources.contains(node.get())) {
-      pursue(bus, *node, sent, kInquireAgainMs);  // the source usually says RELEASED before that
+      // Wait first, as the source usually says RELEASED soon.
+      pursue(bus, *node, sent, kInquireAgainMs);
     }
   }
 }
@@ -162,7 +168,7 @@ void Inquiries::pursue(BusContext& bus, const Node& master, Sent sent, int64_t d
   sent_.emplace(master.id, sent);
 }
 
-// The statement shows the newest record, so all writes of it must be acknowledged.
+// A statement shows the newest record, so it waits until all writes of the record are acknowledged.
 void Inquiries::answer(BusContext& bus) {
   if (!leads(bus)) return received_.clear();
   if (received_.empty() || !is_proved(bus, bus.ownership.writes)) return;

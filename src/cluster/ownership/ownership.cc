@@ -7,7 +7,8 @@
 namespace cobnut::cluster {
 namespace {
 
-// The latest master of another group. Redis 7.0 has no ids of groups, so there it is a node's id.
+// Returns the master with the highest epoch in another replica set, or nullptr. Redis 7.0 has no
+// ids for replica sets, so the id of one of its nodes stands for the set.
 Node* master_of_group(const BusContext& bus, const NodeId& group) {
   Node* best = nullptr;
   for (const auto& node : bus.members.others()) {
@@ -20,8 +21,9 @@ Node* master_of_group(const BusContext& bus, const NodeId& group) {
   return best;
 }
 
-// The table may give this master a slot that its record has as importing. With backups, no
-// SETSLOT NODE was acknowledged then. Without them, the claim has only outrun the record.
+// Opens a slot that the record shows as importing. The table may already give it to this master.
+// With backups, that means that SETSLOT NODE was never acknowledged, so it is undone. Without
+// backups, the table is only ahead of the record, so the slot is taken.
 void reopen_import(BusContext& bus, uint16_t slot, Node& source) {
   if (bus.slots.owner(slot) == &bus.myself()) {
     if (!bus.copy.is_ruled) return take_slots(bus, SlotSet().set(slot), std::nullopt);
@@ -30,7 +32,8 @@ void reopen_import(BusContext& bus, uint16_t slot, Node& source) {
   bus.slots.set_open(slot, {&source, true});
 }
 
-// Opens the slots in the table, and takes them out of `recorded`. Those of an unknown group stay.
+// Opens the recorded slots in the node table, and removes them from `recorded`. Slots whose other
+// replica set is not known yet stay in `recorded`.
 void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
   std::erase_if(recorded, [&](const auto& entry) {
     Node* const peer = master_of_group(bus, entry.first);
@@ -45,7 +48,7 @@ void reopen(BusContext& bus, SlotsByPeer& recorded, bool is_importing) {
   });
 }
 
-// Whether the heartbeats of this master claim a slot that its record has given away.
+// Returns whether this master's heartbeats claim a slot that its record has given away.
 bool claims_disowned_slot(const BusContext& bus) {
   const auto is_claimed = [&](uint16_t slot) {
     return bus.slots.owner(slot) == &bus.myself() && !bus.slots.is_released(slot);
@@ -67,13 +70,15 @@ void drop_disputed_entries(BusContext& bus) {
   bus.ownership.changed();
 }
 
-// `cobnut --restore` writes such a table. A node that has migrated slots itself has an epoch.
+// Returns whether the node table looks as `cobnut --restore` writes it, without other nodes and
+// without an epoch. A node that has migrated slots itself has an epoch.
 bool has_restored_table(const BusContext& bus) {
   return bus.members.others().empty() && bus.current_epoch == 0 && !bus.is_failover_group();
 }
 
-// An archive samples the slots of a shard, while the record is exactly as old as the keys. A given
-// slot still has all its keys here. If its target holds it already, that wins by rule 1.
+// Makes a restored table agree with the record. The archive only samples a master's slots, while
+// the record is exactly as old as the keys. A given slot still has all its keys here, so it is
+// claimed again. If its target already holds it, the target wins (rule 1 of README.md).
 void correct_restored_table(BusContext& bus) {
   const SlotRecord& record = bus.ownership.record;
   for_each_slot(record.gone | slots_in(record.importing),
@@ -84,7 +89,8 @@ void correct_restored_table(BusContext& bus) {
 
 }  // namespace
 
-// The next start cannot know of the snapshot, so its record is corrected before this node leads.
+// The next start will not know that the data came from a log snapshot. So the snapshot's record is
+// corrected now, before this node leads.
 void Ownership::start(BusContext& bus, bool is_snapshot) {
   if (!bus.myself().is_master()) return;
   read_record(bus, is_snapshot ? Origin::kSnapshot : Origin::kStart);
@@ -118,8 +124,8 @@ void Ownership::advance(BusContext& bus) {
   inquiries_.answer(bus);
 }
 
-// A master of an older version leaves the record as it is. Its rosters give that away. After a
-// start, nodes.conf has the open slots.
+// A master of an older version does not update the record. That shows when the roster has a later
+// epoch than the record. After a start without backups, the open slots come from nodes.conf.
 void Ownership::read_record(BusContext& bus, Origin origin) {
   is_master_ = true;
   const CopyInfo& info = bus.replication.copy;
@@ -150,7 +156,8 @@ void Ownership::check_record(BusContext& bus) {
   drop_disputed_entries(bus);
 }
 
-// The table has the open slots of a running master. The record repeats them for its successor.
+// On a running master, the node table decides which slots are open. This copies them into the
+// record, so that a successor knows them.
 void Ownership::follow_open_slots(BusContext& bus) {
   OwnershipState& state = bus.ownership;
   const size_t unknown = state.unknown_targets.size();
@@ -166,7 +173,8 @@ void Ownership::follow_open_slots(BusContext& bus) {
   state.changed();
 }
 
-// The table keeps such a slot with this master until its new owner is heard.
+// Stops claiming the slots that are given or gone. The table still lists them under this master
+// until their new owner's claim arrives.
 void Ownership::release_disowned_slots(BusContext& bus) {
   const SlotRecord& record = bus.ownership.record;
   const bool releases_given = bus.settings.keeps(Safeguard::kHeldSlots);
@@ -175,7 +183,8 @@ void Ownership::release_disowned_slots(BusContext& bus) {
   });
 }
 
-// A master that has been replaced gets no write confirmed. So it never outbids its successor.
+// Takes a new epoch once a write has proved that this master still leads. A replaced master gets no
+// write acknowledged, so it never outbids its successor.
 void Ownership::take_wanted_epoch(BusContext& bus) {
   OwnershipState& state = bus.ownership;
   state.wants_epoch &= leads(bus);
@@ -190,7 +199,8 @@ void Ownership::take_wanted_epoch(BusContext& bus) {
   bus.changed();
 }
 
-// Each term and each new group writes it anew, so that read_record() can tell that it is current.
+// The record is also written again in each new term and under each new id of the replica set, so
+// that read_record() can tell that it is current.
 void Ownership::write_record(BusContext& bus) {
   OwnershipState& state = bus.ownership;
   SlotRecord& record = state.record;
@@ -200,8 +210,9 @@ void Ownership::write_record(BusContext& bus) {
   if (!std::exchange(state.needs_write, false) && !(is_outdated && !record.is_empty()) &&
       !(begins_term && state.writes > 0))
     return;
-  ASSERT((record.held & (record.given | record.gone)).none());                       // I37
-  ASSERT(!claims_disowned_slot(bus) || !bus.settings.keeps(Safeguard::kHeldSlots));  // I37
+  // A slot that was given away is neither held nor claimed (I37).
+  ASSERT((record.held & (record.given | record.gone)).none());
+  ASSERT(!claims_disowned_slot(bus) || !bus.settings.keeps(Safeguard::kHeldSlots));
   record.term = term;
   record.group = bus.myself().group;
   bus.actions->slot_record = {std::make_shared<const SlotRecord>(record), ++state.writes};

@@ -1,5 +1,6 @@
-// Keeps a master's table and its group's SlotRecord in step. It reads the record when this node
-// becomes a master, and writes it after each change. README.md has the rules. The bus thread.
+// Keeps a master's node table consistent with the SlotRecord of its replica set. It reads the
+// record when this node becomes a master, and writes it after each change. README.md has the rules.
+// Only the bus thread uses it.
 #pragma once
 
 #include "cluster/ownership/inquiries.h"
@@ -8,11 +9,12 @@ namespace cobnut::cluster {
 
 class Ownership {
  public:
-  void start(BusContext& bus, bool is_snapshot);  // before the keys that were loaded open any slot
+  // Reads the record at the start. Call it before slots are opened for the keys that were loaded.
+  void start(BusContext& bus, bool is_snapshot);
   void take(BusContext& bus, Node& sender, const Inquiry& inquiry) {
     if (is_master_) inquiries_.take(bus, sender, inquiry);
   }
-  // After each tick and each change, when the rules of backups have had their turn.
+  // Call it after each tick and each change of the state, after Backups::advance().
   void advance(BusContext& bus);
 
  private:
@@ -28,10 +30,13 @@ class Ownership {
   Inquiries inquiries_;
   bool is_master_ = false;
   bool is_checked_ = false;  // the record was compared with the table, when this master first led
-  bool is_current_ = false;  // no master has led this group since the record was written
+  // The record is not from a log snapshot, and no later master has led without updating it.
+  bool is_current_ = false;
+  // This master has started from a log that has every acknowledged write (appendfsync always).
   bool is_from_synced_log_ = false;
-  uint64_t table_version_ = 0, record_version_ = 0;  // as they were last compared
-  std::optional<uint64_t> epoch_write_;              // proves this master's right to a new epoch
+  uint64_t table_version_ = 0, record_version_ = 0;  // the versions at the last comparison
+  // The number of the write that must be acknowledged before this master takes a new epoch.
+  std::optional<uint64_t> epoch_write_;
 };
 
 }  // namespace cobnut::cluster

@@ -16,8 +16,8 @@ void hold(BusContext& bus, const SlotSet& slots) {
 
 }  // namespace
 
-// A group without backups records only the slots that have migrated. Its others go by epochs alone,
-// as in Redis.
+// A replica set without backups records only the slots that have migrated. Epochs alone decide
+// about its other slots, as in Redis.
 void record_gain(BusContext& bus, const SlotSet& slots) {
   SlotRecord& record = bus.ownership.record;
   if (has_backup_option(bus)) return hold(bus, slots);
@@ -70,7 +70,7 @@ void settle_slots(BusContext& bus, const SlotSet& slots) {
   bus.ownership.changed();
 }
 
-// The epoch is always a new one, because the last owner may have that of this node too.
+// The master always takes a new epoch, because the last owner may have the same epoch as this node.
 void claim_held_slots(BusContext& bus) {
   Node& myself = bus.myself();
   bool gains = false;
@@ -86,8 +86,8 @@ void claim_held_slots(BusContext& bus) {
   bus.changed();
 }
 
-// Redis and Valkey go by epochs alone. A Cobnut node without a SlotRecord cannot confirm its claim,
-// so it wins only a slot that an operator migrates.
+// Redis and Valkey decide by epochs alone, so their claims win. A Cobnut node without a SlotRecord
+// cannot confirm its claim, so it wins only a slot that an operator is migrating.
 bool defends(const BusContext& bus, uint16_t slot, const Node& claimer) {
   if (!bus.ownership.record.held[slot] || claimer.group == bus.myself().group ||
       claimer.make == Node::Make::kOther || !bus.settings.keeps(Safeguard::kHeldSlots))

@@ -14,7 +14,7 @@ constexpr std::pair<Bytes, SlotsByPeer SlotRecord::*> kSetsByPeer[] = {
     {"migrating", &SlotRecord::migrating},
     {"importing", &SlotRecord::importing}};
 
-// A word with an unknown name is passed over, so that a later version may add some.
+// A word with an unknown name is skipped, so that a later version may add new ones.
 bool read_slot_set(Bytes word, SlotRecord& record) {
   const Bytes name = cut_field(&word, '=');
   for (const auto& [known, member] : kPlainSets) {

@@ -1,8 +1,8 @@
-// What a group's data say about slots. It is the group record "slots"
-// (server_state/group_records.h), so a new or restarted master has it. README.md has the rules that
-// rest on it. Plain data.
+// A SlotRecord remembers the last change of owner for the slots of a replica set. It is stored with
+// the data under the name "slots" (server_state/group_records.h), so a new or restarted master has
+// it. README.md has the rules that rely on it. It is plain data.
 //
-// Its text is "group term gained-ms", then a word for each set that is not empty:
+// Its text is "replica-set-id term gained-ms", followed by a word for each set that is not empty:
 //
 //   held=0-99,200-200  gone=100-199  given=300-300
 //   arrived=<group>:200-200  migrating=<group>:5-5  importing=<group>:400-401
@@ -17,27 +17,28 @@
 
 namespace cobnut::cluster {
 
-using SlotsByPeer = std::map<NodeId, SlotSet>;  // no set is empty
+// Slots by the id of the other replica set. No set of slots is empty.
+using SlotsByPeer = std::map<NodeId, SlotSet>;
 
 struct SlotRecord {
   static constexpr Bytes kRecordName = "slots";
   static constexpr size_t kPeersMax = 1024;  // the parser's limit for each SlotsByPeer
 
   NodeId group;
-  uint64_t term = 0;      // the roster epoch of the master that wrote it; 0: it had no roster
-  int64_t gained_ms = 0;  // Unix time at which the group last got a slot
+  uint64_t term = 0;      // the epoch of the writing master's roster, or 0 if it had no roster
+  int64_t gained_ms = 0;  // Unix time at which the replica set last got a slot
 
   // The last change of each slot. A slot is in at most one of these three.
-  SlotSet held;   // it has come here, and this group has its keys
-  SlotSet given;  // a target may take it, and has not confirmed that yet
-  SlotSet gone;   // another group has taken it
+  SlotSet held;   // The slot has come here, and this replica set has its keys.
+  SlotSet given;  // The slot is offered to a target, which has not yet confirmed that it took it.
+  SlotSet gone;   // Another replica set has taken the slot.
 
-  SlotsByPeer arrived;  // held slots that their source still counts as given, by its group
-  SlotsByPeer migrating, importing;  // CLUSTER SETSLOT has opened them, by the other group
+  SlotsByPeer arrived;               // the held slots that their source still counts as given
+  SlotsByPeer migrating, importing;  // the slots that CLUSTER SETSLOT has opened
 
   bool is_empty() const;
   bool disowns(uint16_t slot) const { return given[slot] || gone[slot]; }
-  void forget(const SlotSet& slots);  // their last change
+  void forget(const SlotSet& slots);  // removes them from `held`, `given`, `gone` and `arrived`
   bool operator==(const SlotRecord&) const = default;
 };
 

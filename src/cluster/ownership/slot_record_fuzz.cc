@@ -1,4 +1,4 @@
-// A slot record or an inquiry is refused, or it is the same after it was written and read again.
+// Checks that a slot record or an inquiry is either refused, or survives writing and reading again.
 #include "cluster/ownership/inquiry.h"
 #include "cluster/ownership/slot_record.h"
 #include "cluster/testing/test_fuzzing.h"

@@ -61,7 +61,8 @@ void BusLink::on_read(size_t bytes) {
   size_t used = awaits_login() ? read_login(input) : 0;
   if (!awaits_login()) used += read_messages(input.substr(used));
   if (is_closing()) return;
-  // Bytes whose tag has not come are no sign of life.
+  // A partial message shows that the peer is alive. After a login it does not, because its
+  // authentication tag has not been checked yet.
   if (used == 0 && login_ == nullptr) home_.on_message(*this, {});
   if (used == 0) return;
   input_bytes_ -= used;
@@ -71,7 +72,7 @@ void BusLink::on_read(size_t bytes) {
   input_.shrink_to_fit();
 }
 
-// Returns the bytes that the login has taken.
+// Passes the input to the login, and returns how many bytes that has consumed.
 size_t BusLink::read_login(Bytes input) {
   std::string reply;
   const size_t used = login_->take(input, &reply);
@@ -88,7 +89,7 @@ size_t BusLink::read_login(Bytes input) {
   return used;
 }
 
-// Returns the bytes of the whole messages at the front of `input`.
+// Delivers the whole messages at the front of `input`, and returns how many bytes they have.
 size_t BusLink::read_messages(Bytes input) {
   const size_t tag_bytes = login_ != nullptr ? kHmacBytes : 0;
   size_t used = 0;
@@ -131,7 +132,7 @@ void BusLink::queue_last(std::string bytes) {
   queue_.push_back(std::make_shared<const std::string>(std::move(bytes)));
 }
 
-// If connecting has failed, on_end() is called in place of this.
+// If connecting has failed, on_end() is called instead of this function.
 void BusLink::on_writable() {
   if (std::exchange(connects_, false))
     login_ != nullptr ? queue_last(login_->begin(peer_of(fd_, false))) : home_.on_connected(*this);
@@ -157,7 +158,8 @@ void BusLink::flush() {
   }
 }
 
-// TLS has made a record of the bytes that the socket did not take, so nothing may overtake them.
+// TLS has already encrypted the bytes that the socket did not take, so no message may overtake
+// them.
 void BusLink::pin_encrypted() {
   size_t count = 0;
   for (size_t bytes = 0; count < queue_.size() && bytes < front_sent_ + TlsSession::kRecordBytes;)
@@ -173,7 +175,7 @@ void BusLink::drop_sent(size_t bytes) {
     queue_.pop_front();
     if (urgent_ > 0) urgent_--;
   }
-  if (front_sent_ > 0 && urgent_ == 0) urgent_ = 1;  // nothing may cut into a message
+  if (front_sent_ > 0 && urgent_ == 0) urgent_ = 1;  // a half-sent message stays first
 }
 
 }  // namespace cobnut::cluster

@@ -1,11 +1,12 @@
-// One connection to another node. It cuts the bytes that arrive into messages, and queues those
-// that the socket does not take yet. Heartbeats and votes overtake publications in the queue, so
-// that busy channels do not make a node look dead.
+// BusLink is one connection to another node. It splits the incoming bytes into messages, and queues
+// the outgoing messages that the socket does not take yet. Heartbeats and votes overtake pub/sub
+// messages in the queue, so that busy channels do not make a node look dead.
 //
-// In a failover group a link begins with a login, see bus_login.h. Until that is accepted, no
-// message passes in either direction. Its messages are numbered, so none overtakes another.
+// In a failover group, a link begins with a login (bus_login.h). No message passes in either
+// direction until the login is accepted. The messages of such a link are numbered, so none
+// overtakes another.
 //
-// Owner: the bus thread. A link may be destroyed only after Home::on_closed().
+// Only the bus thread uses it. A link may be destroyed only after Home::on_closed().
 #pragma once
 
 #include <cstdint>
@@ -28,27 +29,26 @@ class BusLink final : private Stream::Owner {
    public:
     virtual ~Home() = default;
     virtual size_t message_bytes_max() const = 0;
-    // The link is ready for messages. An incoming link without a login is so from the start, and
-    // does not call this.
+    // Reports that the link is ready for messages. An incoming link without a login is ready from
+    // the start, and does not call this.
     virtual void on_connected(BusLink& link) = 0;
-    // `raw` is one whole message. Empty: only a part of one has come.
+    // `raw` is one whole message. It is empty if only a part of a message has arrived.
     virtual void on_message(BusLink& link, Bytes raw) = 0;
-    virtual void on_broken(BusLink& link, const char* why) = 0;  // the link closes by itself
+    virtual void on_broken(BusLink& link, const char* why) = 0;  // the link then closes itself
     virtual void on_closed(BusLink& link) = 0;
   };
 
   // `login` is nullptr in a cluster.
   BusLink(Home& home, LinkId id, bool is_outgoing, std::unique_ptr<BusLogin> login = nullptr);
 
-  // Takes the socket. That of an outgoing link may still be connecting. False: it is closed,
-  // and the link may be destroyed at once.
+  // Takes ownership of the socket, which may still be connecting if the link is outgoing. If it
+  // returns false, the socket is closed and the link may be destroyed at once.
   bool open(Loop& loop, const ConnectedSocket& socket);
   void queue(std::shared_ptr<const std::string> message, bool is_publication);
   void flush();
-  void pause_reading(bool pauses) {
-    stream_.pause_reading(pauses);
-  }                            // the peer has to wait meanwhile
-  void fail(const char* why);  // closes, and calls Home::on_broken()
+  // While reading is paused, the socket fills up and the peer has to wait.
+  void pause_reading(bool pauses) { stream_.pause_reading(pauses); }
+  void fail(const char* why);  // calls Home::on_broken(), and closes the link
   void close() { stream_.close(); }
 
   LinkId id() const { return id_; }
@@ -87,9 +87,9 @@ class BusLink final : private Stream::Owner {
 
   std::deque<std::shared_ptr<const std::string>> queue_;
   std::vector<std::shared_ptr<const std::string>> held_;  // messages that wait for the login
-  size_t urgent_ = 0;        // so many messages at the front are not overtaken
-  size_t front_sent_ = 0;    // bytes of the first message
-  size_t queued_bytes_ = 0;  // with those of held_
+  size_t urgent_ = 0;        // the number of messages at the front of queue_ that none may overtake
+  size_t front_sent_ = 0;    // how many bytes of the first message are already sent
+  size_t queued_bytes_ = 0;  // the unsent bytes in queue_ and held_
 };
 
 }  // namespace cobnut::cluster

@@ -15,7 +15,7 @@ std::string publication_of(size_t bytes) {
   return write_message({.type = MessageType::kPublish, .sender = id, .slots = slots, .data = data});
 }
 
-// A link on a loop, whose peer is the test.
+// Runs a link on a loop. The test plays the node at the other end.
 class LinkedPeer final : private BusLink::Home {
  public:
   explicit LinkedPeer(std::unique_ptr<BusLogin> login = nullptr, bool is_outgoing = false)
@@ -89,7 +89,7 @@ TEST_CASE("heartbeats overtake publications, but neither each other nor one that
   peer.end();
 }
 
-// The next frame of the login.
+// Reads the next frame of the login.
 std::string read_frame(const LinkedPeer& peer) {
   const std::string head = peer.sockets.read(8);
   Bytes length = Bytes(head).substr(6);

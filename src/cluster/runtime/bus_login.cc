@@ -10,7 +10,7 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr Bytes kSignature = "CBLG\1";  // with the version
+constexpr Bytes kSignature = "CBLG\1";  // its last byte is the version
 constexpr size_t kHeadBytes = 8, kNonceBytes = 32;
 static_assert(kHeadBytes + kNonceBytes + 3 * (2 + kLoginTextBytesMax) <= kLoginFrameBytesMax);
 

@@ -1,4 +1,5 @@
-// The login that opens each link of a failover group's bus. A cluster's bus has none.
+// BusLogin is the login that opens each link of a failover group's bus. A cluster's bus has none.
+// The "caller" is the side that connects, and the "callee" is the side that accepts.
 //
 // Both sides prove that they know the password, and neither sends it. The key of the proofs is the
 // password's SHA-256 hash as 64 hex digits, because the callee's ACL keeps only that. The caller
@@ -22,7 +23,7 @@
 // mac("callee tags"). So a process that relays a login between two members cannot write on that
 // link. It can still read it, since only TLS encrypts.
 //
-// No I/O. One thread at a time.
+// The class does no I/O. Only one thread may use it at a time.
 #pragma once
 
 #include <cstddef>
@@ -44,7 +45,7 @@ enum class LoginFault : uint8_t {
   kWrongPassword = 1,  // also for a user that is unknown or off
   kNoPermission = 2,   // The user may not run PSYNC.
   kProtected = 3,      // Protected mode refuses the caller's address.
-  kWrongMember = 4,    // The caller has dialed another member's entry.
+  kWrongMember = 4,    // The caller meant to reach another member.
   // These are never sent.
   kNotALogin = 100,
   kUnproven = 101,  // The callee's proof is wrong.
@@ -58,35 +59,37 @@ struct LoginHello {
 
 class BusLogin {
  public:
-  // What the callee asks about one caller.
+  // The callee asks this interface whether a caller may log in.
   class Judge {
    public:
     virtual ~Judge() = default;
     virtual bool is_protected(bool is_loopback) = 0;
     // Returns the keys of all passwords of the user. It is empty if the user cannot log in.
     virtual std::vector<std::string> keys_of(Bytes user) = 0;
-    // It is called only after a right proof.
+    // Decides whether the caller may use the bus. It is called only after a correct proof.
     virtual LoginFault admit(const LoginHello& hello, Bytes own_address) = 0;
   };
 
-  // The caller's side. begin() fills in the address.
+  // Makes the caller's side. begin() fills in `hello.address`.
   BusLogin(LoginHello hello, std::string key);
-  // The callee's side. The judge outlives it.
+  // Makes the callee's side. The judge must outlive it.
   explicit BusLogin(Judge& judge);
 
   // Call it once, with the two ends of the connected socket. Returns the bytes to send.
   std::string begin(SocketAddresses ends);
-  // Takes the whole frames at the front of `input` until the login is over, and returns their
-  // bytes. It appends to `reply`, which must also be sent after a fault.
+  // Consumes whole frames from the front of `input` until the login is over, and returns how many
+  // bytes it has consumed. It appends its answer to `reply`, which must be sent even after a fault.
   size_t take(Bytes input, std::string* reply);
 
   bool is_accepted() const { return stage_ == Stage::kAccepted; }
   bool has_begun() const { return stage_ != Stage::kNew; }
   LoginFault fault() const { return fault_; }
-  const LoginHello& hello() const { return hello_; }  // At the callee, it is the peer's claim.
+  // At the callee, this is what the caller claims.
+  const LoginHello& hello() const { return hello_; }
   const SocketAddresses& ends() const { return ends_; }
 
-  // -- REQUIRES: is_accepted(), and the messages come in their order on the wire
+  // -- These make and check the authentication tags of messages.
+  // REQUIRES: is_accepted(), and the messages are passed in their order on the wire.
   std::string tag_of(Bytes sent);
   bool is_genuine(Bytes received, Bytes tag);
 
@@ -109,7 +112,7 @@ class BusLogin {
   SocketAddresses ends_;
   std::string key_, transcript_;
   std::string sending_key_, receiving_key_;
-  uint64_t sent_ = 0, received_ = 0;  // messages
+  uint64_t sent_ = 0, received_ = 0;  // the numbers of messages sent and received so far
 };
 
 }  // namespace cobnut::cluster

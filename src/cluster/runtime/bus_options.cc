@@ -13,8 +13,8 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr uint64_t kQueuedBytesMax = 1 << 30;  // if cluster-link-sendbuf-limit is 0
-constexpr size_t kBesideMessage = 1 << 20;     // bytes, for the header and the channel
+constexpr uint64_t kQueuedBytesMax = 1 << 30;  // the limit if cluster-link-sendbuf-limit is 0
+constexpr size_t kBesideMessage = 1 << 20;     // bytes allowed for the header and the channel
 // Longer times are cut to this, so that sums and multiples of them cannot overflow.
 constexpr int64_t kTimeMax = INT32_MAX;
 
@@ -24,7 +24,7 @@ uint16_t announced(int64_t option, int64_t real) {
 
 FailoverSettings failover_settings_of(const Options& options) {
   static const std::string token = random_hex(kNodeIdBytes);
-  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // It was checked.
+  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // checked when it was set
   const std::vector<std::string> master = split_words(options.replicaof);
   return {.peers = std::move(*peers),
           .only_votes = options.failover_vote_only,
@@ -37,12 +37,12 @@ FailoverSettings failover_settings_of(const Options& options) {
           .token = token};
 }
 
-// Replication sends no AUTH without a password, so it is the default user then.
+// Without a password, replication sends no AUTH and so acts as the default user. The bus does too.
 LoginRules login_rules_of(const Options& options) {
   if (options.cluster_enabled) return {};
   const Bytes password = master_password(options);
   const bool is_default = password.empty() || options.masteruser.empty();
-  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // it was checked
+  Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // checked when it was set
   return {.is_required = true,
           .is_protected = options.protected_mode,
           .user = is_default ? std::string(acl::kDefaultUser) : options.masteruser,
@@ -58,7 +58,7 @@ int64_t bus_port_of(const Options& options) {
 }
 
 BusSettings settings_of(const Options& options, int64_t bus_port) {
-  Result<std::vector<Seed>> seeds = read_seeds(options.cluster_seeds);  // it was checked
+  Result<std::vector<Seed>> seeds = read_seeds(options.cluster_seeds);  // checked when it was set
   return {.announced_ip = options.cluster_announce_ip,
           .hostname = options.cluster_announce_hostname,
           .name = options.cluster_announce_human_nodename,

@@ -1,4 +1,4 @@
-// What the options mean for the bus. Pure, any thread.
+// Derives the settings of the bus from the server's options. Any thread may call these functions.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,10 @@
 namespace cobnut::cluster {
 
 struct LoginRules {
-  bool is_required =
-      false;  // It is true in a failover group, and the other fields count only then.
-  bool is_protected = false;        // protected-mode
-  std::string user, password_hash;  // this member's login
+  // Only a failover group requires a login. The other fields are used only if this is true.
+  bool is_required = false;
+  bool is_protected = false;        // the option protected-mode
+  std::string user, password_hash;  // the credentials with which this member logs in
   std::vector<Seed> peers;
 };
 
@@ -23,7 +23,7 @@ struct LinkRules {
   uint64_t queued_bytes_max = 0;
   size_t message_bytes_max = 0;
   int64_t keepalive_s = 0;
-  std::string source_address;  // outgoing links bind to it; empty: the system chooses
+  std::string source_address;  // the address that outgoing links bind to, or empty for any
   LoginRules login;
 };
 

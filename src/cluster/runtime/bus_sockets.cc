@@ -19,12 +19,13 @@ namespace {
 constexpr int64_t kWarningPeriodMs = 60'000;
 constexpr size_t kLookupsMax = 64;  // at a time, since each has a thread
 constexpr int64_t kLookupConnectMs = 5000;
-constexpr int64_t kLoginMsMax = 5000;  // with the handshakes of TCP and TLS
+constexpr int64_t kLoginMsMax = 5000;  // includes the handshakes of TCP and TLS
 
-// So few that they leave descriptors to nodes and clients (main/descriptors.h).
+// Limits the incoming links that have sent no message yet, so that they leave file descriptors for
+// nodes and clients (main/descriptors.h).
 size_t silent_links_max() { return std::min(descriptor_limit() / 16, BusSockets::kLinksMax / 4); }
 
-// "::1" of "[::1]:7001". Empty: the peer has gone already.
+// Returns the IP of an address, such as "::1" for "[::1]:7001". It is empty if the peer has gone.
 std::string ip_of(const std::string& address) {
   const std::string host = address.substr(0, address.rfind(':'));
   if (host == "?") return {};
@@ -172,7 +173,7 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
     link.is_outgoing() ? guard_.report_call(*link.login(), why, loop_.now_ms())
                        : guard_.report_answer(*link.login(), why, loop_.now_ms());
   } else {
-    // A wrong certificate stays so.
+    // TLS errors and forged messages are worth a warning: a wrong certificate will not fix itself.
     const bool matters = Bytes(why).starts_with("TLS") || Bytes(why) == BusLink::kForgedMessage;
     (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
                                                         link.peer_address().c_str(), why);
@@ -200,7 +201,7 @@ void BusSockets::on_message(BusLink& link, Bytes raw) {
   pause_reading(link);
 }
 
-// False: the state takes no message now.
+// Passes a message to the state. Returns false if the state accepts none now, during a transaction.
 bool BusSockets::take(BusLink& link, Bytes raw) {
   BusMessage message;
   const ReadError error = read_message(raw, &message);
@@ -211,7 +212,7 @@ bool BusSockets::take(BusLink& link, Bytes raw) {
   const bool publishes =
       message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;
   if (publishes && channels_.is_full())
-    pause_reading(link);  // it waits like a client that publishes (C3)
+    pause_reading(link);  // subscribers are behind, so the peer waits like a publishing client (C3)
   return state_.receive({link.id(), &message});
 }
 

@@ -16,7 +16,9 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr std::chrono::milliseconds kPoll{1};
-constexpr int64_t kHandoverSlackMs = 1000;  // the bus gives up first, unless it waits for a script
+// hand_over() waits this much longer than the bus. So the bus gives up first, unless a script
+// delays it.
+constexpr int64_t kHandoverSlackMs = 1000;
 
 void write_log(const action::Log& line) {
   const auto write = line.level == log::Level::kDebug     ? log::debug
@@ -35,7 +37,7 @@ Status check_mode(const ClusterView& saved, const Options& options) {
                ". To start a new node with these keys, move that file away"};
 }
 
-// The data stay as they are, so nothing needs to be stopped in order.
+// Ends the process at once. The data have not changed, so no orderly shutdown is needed.
 [[noreturn]] void end_process(const std::string& reason) {
   log::warning("cluster", "this server stops: %s", reason.c_str());
   _exit(1);
@@ -164,7 +166,7 @@ void BusThread::stop(bool is_stored) {
       const Status saved = file_->save(*state_.newest_view());
       if (!saved.ok()) log::warning("cluster", "%s", saved.error().c_str());
     }
-  } else {  // the start has failed, and may have opened links
+  } else {  // the start has failed, but it may have opened links
     sockets_.stop();
     loop_.stop();
     loop_.run();
@@ -178,7 +180,8 @@ void BusThread::await_jobs() const {
 
 // ---- any thread
 
-// Makes the bus thread look at the state. Unlike wake(), it is fine while shards are held (I2).
+// Makes the bus thread look at the state. Unlike wake(), it may be called while shards are held,
+// when system calls are not allowed (I2).
 void BusThread::nudge() {
   if (!is_nudged_.exchange(true)) post_call([this] { is_nudged_.store(false); });
 }
@@ -209,7 +212,7 @@ void BusThread::submit(AdminRequest request, Done done) {
   });
 }
 
-// Its bytes count as a message on its way (C3) until the links have it.
+// The message counts against the limit of undelivered pub/sub bytes (C3) until the links have it.
 void BusThread::publish(bool is_sharded, Bytes channel, Bytes message) {
   const size_t bytes = kHeaderBytes + channel.size() + message.size();
   server_.channels.posted(bytes);
@@ -236,7 +239,7 @@ void BusThread::begin_request(AdminRequest request, Done done, Effects* effects)
 }
 
 void BusThread::tell_shards(Effects* effects) {
-  ASSERT(server_.shards.are_all_held());  // I22
+  ASSERT(server_.shards.are_all_held());  // slot states change only with their shard held (I22)
   LocalChange change = state_.begin_change();
   slot_migrator_.amend(change.slots);
   if (change.role) copy_.change_role(*change.role);
@@ -253,11 +256,12 @@ void BusThread::tell_shards(Effects* effects) {
   nudge();
 }
 
-// Another input may change slots while this thread waits. The answer would then wait for the shards
-// that it holds, so it applies such changes itself.
+// Runs a request inside a transaction or a script, which holds all shards. Another input may change
+// slots while this thread waits. The answer would then wait for the shards that this thread holds,
+// so it applies such changes itself.
 Cluster::Answer BusThread::carry_out(AdminRequest request, Effects* effects) {
   if (state_.begin_transaction()) {
-    post_job([this](Effects*) {  // it gets the shards when the transaction has ended
+    post_job([this](Effects*) {  // this job gets the shards only after the transaction has ended
       state_.end_transaction();
       nudge();
     });
@@ -294,7 +298,7 @@ void BusThread::after_poll() {
   sockets_.begin_turn();
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms >= state_.next_tick_ms()) tick(now_ms);
-  static_cast<void>(perform(state_.take_work()));  // the state hears of a failure
+  static_cast<void>(perform(state_.take_work()));  // save() reports a failure to the state
   sockets_.end_turn();
 }
 
@@ -313,11 +317,12 @@ void BusThread::tick(int64_t now_ms) {
   if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
 }
 
-// An error: nodes.conf could not be saved.
+// Performs stages 1, 3 and 4 of the actions. Returns an error if nodes.conf could not be saved.
 Status BusThread::perform(const BusWork& work) {
-  ASSERT(!work.actions.role && work.actions.slots.empty());  // I22: those are for the shards
-  ASSERT(!work.actions.saves || work.to_save != nullptr);    // I26
-  ASSERT_EQ(LockCount::of_this_thread(), 0u);                // I27
+  // Changes of the role and of slots are applied by a thread that holds the shards (I22).
+  ASSERT(!work.actions.role && work.actions.slots.empty());
+  ASSERT(!work.actions.saves || work.to_save != nullptr);  // epochs and votes reach the disk (I26)
+  ASSERT_EQ(LockCount::of_this_thread(), 0u);              // the bus thread holds no shard (I27)
   perform_at_once(work.actions);
   if (work.needs_shards) post_job([this](Effects* effects) { tell_shards(effects); });
   Status saved = work.to_save != nullptr ? save(*work.to_save) : Ok{};
@@ -381,7 +386,8 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   }
 }
 
-// The offset is final when no write runs any more, and the replication thread has read the last.
+// Pauses writes, or ends the pause if `until_ms` is 0. The offset is reported as final when no
+// write runs any more, and the replication thread has read the last one.
 void BusThread::pause_writes(int64_t until_ms) {
   if (std::exchange(paused_until_ms_, until_ms) == 0 && until_ms == 0) return;
   const auto report = [this, pause = ++pauses_](int64_t offset) {

@@ -1,5 +1,6 @@
-// The cluster as the server sees it: a thread with a loop, which owns the sockets of the bus and
-// performs the actions of BusState. An epoch or a vote is on disk before a message shows it (I26).
+// BusThread implements the server's Cluster interface. It is a thread with an event loop, which
+// owns the sockets of the bus and performs the actions of BusState. It saves an epoch or a vote to
+// disk before a message shows it (I26).
 //
 // The thread locks no shard and waits for none (I27). It posts jobs to the loops, so a slow script
 // does not make the node look dead.
@@ -26,30 +27,35 @@ namespace cobnut::cluster {
 
 class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
  public:
-  // -- the main thread, in this order
+  // -- The main thread calls these, in this order.
   // Locks and reads nodes.conf, listens, and puts the server into cluster mode. REQUIRES: no loop
   // runs yet.
   static Result<std::unique_ptr<BusThread>> open(Server& server,
                                                  replication::Replicator& replicator,
                                                  const Options& options);
-  // Before the data are loaded. The bus of a failover group runs from then on.
+  // Call it before the data are loaded. It starts the bus of a failover group, so that the member
+  // can vote during the load. In a cluster it does nothing.
   Status start_early();
-  // When the data are loaded. It returns when the shards know their slots.
+  // Call it when the data are loaded. It returns when the shards know their slots. `is_snapshot`
+  // says that the data come from a log snapshot.
   Status start(bool is_snapshot);
-  // Before a stop: waits for a second copy of the keys and lets a replica take over, if the options
-  // or `fails_over` ask for that. It returns when that has succeeded or failed, or when the
-  // server's patience ends. True: no other node is known to have the keys.
+  // Prepares a shutdown, if the options or `fails_over` ask for that: it waits until a second node
+  // has the keys, and lets a replica take over. It returns when that has succeeded or failed, or
+  // when the shutdown may wait no longer. The result is true if no other node is known to have the
+  // keys.
   bool hand_over(bool fails_over);
-  // The thread ends, and neither slots nor the role change any more. The shards may be held.
-  // `is_stored`: the disk has all data, so the next start may trust them.
+  // Ends the thread. Afterwards neither the slots nor the role change. The shards may be held.
+  // `is_stored` says that the disk has all data, so the next start may trust them.
   void stop(bool is_stored);
-  // Waits for the jobs on the loops. REQUIRES: the shards are free, and no command begins any more.
+  // Waits until the loops have run all jobs that this class has posted.
+  // REQUIRES: the shards are free, and no new command begins.
   void await_jobs() const;
-  // The same for the thread that moves slots.
+  // Ends the thread that migrates slots, and waits for it.
+  // REQUIRES: the shards are free, and no new command begins.
   void end_migrations() { slot_migrator_.end(); }
   ~BusThread() override;
 
-  // What CONFIG SET has changed takes effect. Any thread.
+  // Applies what CONFIG SET has changed. Any thread may call it.
   void follow_options(const Options& before, const Options& after);
 
   // -- Cluster
@@ -108,7 +114,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   std::atomic<bool> is_loading_{false};  // It is true from start_early() until start().
   std::atomic<bool> has_set_serving_{false};
   std::atomic<bool> may_stop_{false}, is_last_copy_{false};
-  std::atomic<size_t> jobs_{0};  // posted, and not finished yet
+  std::atomic<size_t> jobs_{0};  // the jobs that are posted and have not finished yet
 
   // -- the bus thread
   std::unique_ptr<NodesFile> file_;
@@ -117,8 +123,8 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   NameLookups lookups_;
   bool ends_ = false;
   bool save_failed_ = false;
-  int64_t paused_until_ms_ = 0;  // 0: writes are not paused
-  uint64_t pauses_ = 0;          // counts their beginnings and ends
+  int64_t paused_until_ms_ = 0;  // when the pause of writes ends, or 0 if there is none
+  uint64_t pauses_ = 0;          // counts the pauses' beginnings and ends, to detect a stale offset
 };
 
 }  // namespace cobnut::cluster

@@ -20,14 +20,14 @@ constexpr Bytes kOptionsOfGroup[] = {"cluster-node-timeout", "sentinel-master-na
 // After a failover, a difference in these options changes what clients see, or what they can lose.
 // Options that depend on the machine, such as threads, ports and paths, are left out.
 constexpr Bytes kOptionsOfData[] = {
-    // what is kept
+    // These decide which data are kept.
     "appendonly", "appendfsync", "save", "backup-count", "async-backup-count",
     "fail-on-indeterminate", "min-replicas-to-write", "min-replicas-max-lag", "archive-url",
     "archive-keep", "archive-interval",
-    // what fits
+    // These decide how much fits.
     "maxmemory", "maxmemory-policy", "maxmemory-clients", "tier-size", "databases", "maxclients",
     "proto-max-bulk-len", "client-query-buffer-limit", "client-output-buffer-limit",
-    // how commands and connections behave
+    // These decide how commands and connections behave.
     "notify-keyspace-events", "timeout", "busy-reply-threshold", "script-keys", "redis-version",
     "search-default-dialect", "replica-read-only", "protected-mode", "tls-auth-clients"};
 
@@ -51,7 +51,8 @@ uint64_t fingerprint_of_users(acl::UserList users) {
   return last_fingerprint;
 }
 
-// A share of the memory counts as it is written, because alike machines differ by a few pages.
+// A size that is given as a percentage of the memory is hashed as it is written, because the memory
+// of similar machines differs by a few pages.
 void add_option_fingerprints(const Options& options, std::span<const Bytes> names,
                              Fingerprints& fingerprints) {
   for (const Bytes name : names)

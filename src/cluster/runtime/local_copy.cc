@@ -13,7 +13,8 @@ using Fate = BackupState::Fate;
 constexpr Bytes kTokensRecord = "tokens";
 constexpr int64_t kCaughtUpMs = 500;
 constexpr int64_t kIndeterminateAfterMs = 5000;
-// If the bus has not asked for so long, this process has stood still, and its copies are excused.
+// If the bus has not called info() for this long, this process was suspended. That time does not
+// count as lag of its replicas.
 constexpr int64_t kStoppedMs = 1000;
 
 }  // namespace
@@ -29,8 +30,8 @@ void LocalCopy::follow_options(const Options& options) {
   node_timeout_ms_ = options.cluster_node_timeout;
 }
 
-// A log that began beside the keys of a full sync does not count before its first compaction has
-// ended.
+// Returns the stream position up to which the log is on disk. A log that began after a full sync
+// lacks the synced keys, so it counts only when its first compaction has ended.
 StreamPosition LocalCopy::on_disk() const {
   const AppendOnlyLogState& aof = server_.aof;
   return aof.on.load() && aof.log->is_whole() ? aof.durable.load() : 0;
@@ -40,7 +41,8 @@ Trust LocalCopy::trust_to_keep() const {
   return server_.aof.gates_replies.load() ? Trust::kAll : std::max(gate_.saved, gate_.wanted);
 }
 
-// True: there is a roster.
+// Parses the stored roster, tokens and slot record if they have changed. Returns whether there is a
+// roster.
 bool LocalCopy::read_records() {
   const GroupRecords& records = server_.group_records;
   if (const uint64_t changes = records.changes();
@@ -61,9 +63,10 @@ void LocalCopy::tell_loops() { server_.positions_moved(); }
 
 // ---- all shards are held
 
-// Returns the position up to which replies were answered. REQUIRES: replies wait.
+// Marks all replies that wait for backups as in doubt. Returns the position up to which writes were
+// acknowledged. REQUIRES: replies currently wait for backups.
 StreamPosition LocalCopy::give_up_replies() {
-  ASSERT(server_.shards.are_all_held());  // I28: no write may follow the range in doubt
+  ASSERT(server_.shards.are_all_held());  // no write may follow the range in doubt (I28)
   BackupState& backups = server_.backups;
   const StreamPosition answered = backups.answered.load();
   backups.doubt_after.store(answered);
@@ -71,12 +74,13 @@ StreamPosition LocalCopy::give_up_replies() {
   return answered;
 }
 
-// The next master may lack what was not answered here, and these data may be replaced by its own.
+// When a master becomes a replica, its waiting replies are given up. The next master may lack those
+// writes, and its data may replace these.
 void LocalCopy::change_role(const action::SetRole& role) {
   MutexLock lock(mutex_);
   if (role.first_gate != 0) {
     first_gate_ = std::max(first_gate_, role.first_gate);
-    gate_.is_ruled = true;  // The gate stays closed until that one comes.
+    gate_.is_ruled = true;  // The gate stays closed until the gate `first_gate` comes.
     gate_.epoch = 0;
   }
   if (role.is_master) return;
@@ -93,7 +97,7 @@ void LocalCopy::change_role(const action::SetRole& role) {
   tell_loops();
 }
 
-// A reply may rest on the record, as ASK does. So all replies wait for it.
+// A reply such as ASK may depend on the slot record, so all replies wait until it is acknowledged.
 void LocalCopy::write_slots(const action::WriteSlots& action, std::optional<Effects*> effects) {
   const SlotRecord& record = *action.record;
   const std::string text = record.is_empty() ? "" : write_slot_record(record);
@@ -112,7 +116,8 @@ void LocalCopy::await_slots(uint64_t write) {
   slots_position_ = replicator_.position();
 }
 
-// A new master may have writes that were never answered. So reads wait for its first roster, too.
+// A new master may have writes that were never acknowledged. So reads also wait until its first
+// roster is acknowledged.
 void LocalCopy::write_roster(const action::WriteRoster& action) {
   if (action.gives_up_writes && server_.backups.gates_replies.load()) {
     give_up_replies();
@@ -153,8 +158,9 @@ void LocalCopy::set_id(const std::string& id) {
 
 void LocalCopy::set_gate(const Gate& gate) {
   const MutexLock lock(mutex_);
-  ASSERT_OP(gate.number, >, gate_.number);  // I29: an old gate never opens again
-  ASSERT_OP(gate.saved, <=, gate.wanted);   // I30
+  ASSERT_OP(gate.number, >, gate_.number);  // an old gate never opens again (I29)
+  // nodes.conf must not claim more trust in the data than the node wants to keep (I30).
+  ASSERT_OP(gate.saved, <=, gate.wanted);
   if (gate.number < first_gate_) return;
   if (gate.wanted > gate_.wanted && server_.aof.on.load()) {
     secured_at_ = replicator_.position();
@@ -246,7 +252,7 @@ void LocalCopy::applied(int64_t offset) {
     roster_position_ = position;
     if (server_.aof.on.load()) server_.aof.log->sync_soon();
   }
-  if (marks_.size() == kMarksMax) marks_.pop_back();  // the new one stands for it, too
+  if (marks_.size() == kMarksMax) marks_.pop_back();  // the new mark covers the dropped one
   marks_.push_back({offset, position, roster_position_, marked_roster_.epoch});
 }
 
@@ -272,7 +278,7 @@ void LocalCopy::Lag::note(StreamPosition has, StreamPosition end, int64_t now_ms
   sampled_ms_ = now_ms;
 }
 
-// A copy that says nothing is late, also if it lacks nothing.
+// Updates the lag of one replica. A silent replica counts as late, even if it lacks nothing.
 void LocalCopy::note_peer(const replication::LinkedCopy& copy, StreamPosition end, int64_t now_ms) {
   const replication::CopyReport& report = *copy.report;
   if (!is_node_id(report.node)) return;
@@ -305,7 +311,8 @@ void LocalCopy::take_reports(std::span<const replication::LinkedCopy> copies) {
   tell_loops();
 }
 
-// True: the fate of some replies has changed.
+// Advances the position up to which replies may be sent, and decides what happens to the replies
+// that have waited too long. Returns true if that changes anything for a waiting reply.
 bool LocalCopy::answer(StreamPosition end, int64_t now_ms) {
   BackupState& backups = server_.backups;
   Term& term = *term_;
@@ -324,15 +331,17 @@ bool LocalCopy::answer(StreamPosition end, int64_t now_ms) {
     term.acks.take(roster.master, keeps_all ? end : std::min(disk, end));
     answered = std::max(before, std::min(term.acks.answerable(roster, term.first_position),
                                          term.acks.of(roster.master)));
-    DEBUG_ASSERT(answered <= end);  // I28
+    DEBUG_ASSERT(answered <= end);  // only what was written can be acknowledged (I28)
     backups.answered.store(answered);
   }
-  // A master that is alone waits for nobody. Its replies need not pass this thread.
+  // A master without backups in its roster waits for nobody, so its replies need not pass this
+  // thread.
   if (roster.lists.size() == 1 && roster.lists[0].backups() == 0 &&
       answered >= term.roster_position)
     backups.gates_replies.store(false);
 
-  // With fail-on-indeterminate no, a master that is cut off must have stopped before it answers.
+  // With fail-on-indeterminate no, replies are sent without the backups in the end. They wait for
+  // at least a node timeout, so that a master that is cut off has stopped serving by then.
   term.lag.note(answered, end, now_ms);
   const int64_t patience_ms =
       std::max(kIndeterminateAfterMs, fails_on_indeterminate_ ? 0 : node_timeout_ms_);
@@ -342,7 +351,7 @@ bool LocalCopy::answer(StreamPosition end, int64_t now_ms) {
   return set_fate(is_stalled ? stalled : Fate::kWaits) || answered != before;
 }
 
-// True: it is another one.
+// Sets what happens to replies that the backups have not acknowledged. Returns whether it changed.
 bool LocalCopy::set_fate(Fate fate) {
   if (server_.backups.unanswered.load() == fate) return false;
   server_.replication.lacks_backups.store(fate == Fate::kInDoubt);

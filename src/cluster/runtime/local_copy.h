@@ -1,12 +1,14 @@
-// This server's data as a copy in a group with backups. It obeys the gate of the bus, and reports
-// to the bus how far the data are:
+// LocalCopy connects this server's replication to the rules for backups (synchronous replicas,
+// cluster/backups/README.md). It obeys the gate, which is the bus's permission to replicate, and
+// reports to the bus how far the data are:
 //
-//   a master    writes rosters into the stream, counts what its copies acknowledge, and lets the
-//               replies leave that enough of them have (I28)
-//   a replica   follows its master only while the gate is open (I29), and acknowledges only what a
-//               crash would leave it by the trust in nodes.conf (I30)
+//   - A master writes rosters (the lists of in-sync copies) into the replication stream, and counts
+//     the acknowledgements of its replicas. It releases a reply when enough of them have the writes
+//     that the reply shows (I28).
+//   - A replica follows its master only while the gate is open (I29). It acknowledges a write only
+//     when the write is as safe from a crash as nodes.conf says of its data (I30).
 //
-// Any thread. The mutex is held for some instructions, also by threads that hold shards.
+// Any thread may call it. The mutex is held only briefly, so threads that hold shards may take it.
 #pragma once
 
 #include <deque>
@@ -30,24 +32,28 @@ namespace cobnut::cluster {
 
 class LocalCopy final : public replication::BackupHooks {
  public:
-  // `is_ruled`: nodes.conf says so, and the gate is closed until the bus runs.
+  // `is_ruled` says that nodes.conf shows backups in use. Then the gate is closed until the bus
+  // runs.
   LocalCopy(Server& server, replication::Replicator& replicator, bool is_ruled);
 
   // -- REQUIRES: all shards are held
-  void change_role(const action::SetRole& role);  // before replication does
-  // With `effects` it is a change like others. Without, it goes into the stream at once, and turns
-  // that on for good.
+  void change_role(const action::SetRole& role);  // Call it before replication changes its role.
+  // Stores the slot record. With `effects`, it is recorded like any other change. Without, it is
+  // written into the replication stream at once, which turns that stream on permanently.
   void write_slots(const action::WriteSlots& action, std::optional<Effects*> effects);
-  void await_slots(uint64_t write);  // when the stream has it, and all that came with it
+  // Notes the stream position at which this write of the slot record counts as acknowledged. Call
+  // it when the stream has the record and all changes that came with it.
+  void await_slots(uint64_t write);
   void write_roster(const action::WriteRoster& action);
+  // Writes the replicas' tokens into the stream. A replica has caught up when its token comes back.
   void write_tokens();
 
   // -- for the bus thread
   void set_id(const std::string& id);
   void set_gate(const Gate& gate);
-  void close_gate();  // for ever: the server stops
+  void close_gate();  // closes it permanently, because the server stops
   CopyInfo info(int64_t now_ms);
-  bool has_new_tokens();  // true once, when write_tokens() is due
+  bool has_new_tokens();  // returns true once each time that write_tokens() is due
 
   void follow_options(const Options& options);
 
@@ -62,7 +68,8 @@ class LocalCopy final : public replication::BackupHooks {
   void take_reports(std::span<const replication::LinkedCopy> copies) override;
 
  private:
-  // Measures for how long somebody has lacked a part of the stream, by one sample at a time.
+  // Measures how long a reader has lacked a part of the stream. It samples the end of the stream,
+  // and takes the next sample when the reader has reached that position.
   class Lag {
    public:
     explicit Lag(int64_t now_ms) : had_all_ms_(now_ms) {}
@@ -71,26 +78,28 @@ class LocalCopy final : public replication::BackupHooks {
     int64_t late_ms(int64_t now_ms) const { return now_ms - had_all_ms_; }
 
    private:
-    int64_t had_all_ms_;  // it has all that was written before
+    int64_t had_all_ms_;  // the reader has everything that was written before this time
     StreamPosition sample_ = UINT64_MAX;
     int64_t sampled_ms_ = 0;
   };
+  // What a master knows about one of its replicas.
   struct Peer {
     Lag lag;
     uint64_t behind_bytes = 0;
     std::string token;
     bool is_linked = false;
   };
+  // The state of a master from its first roster on.
   struct Term {
     std::shared_ptr<const Roster> roster;
     StreamPosition roster_position = 0, first_position = 0;
     Acknowledgements acks;
     Lag lag;  // how long replies have waited
   };
-  // A part of the stream that a replica has applied.
+  // A point in the master's stream up to which this replica has applied the changes.
   struct Mark {
     int64_t offset;
-    StreamPosition position, roster_position;  // in its own AOF
+    StreamPosition position, roster_position;  // positions in this replica's own AOF
     uint64_t roster_epoch;
   };
   static constexpr size_t kMarksMax = 1024;
@@ -112,31 +121,34 @@ class LocalCopy final : public replication::BackupHooks {
   mutable Mutex mutex_;
   std::string id_ GUARDED_BY(mutex_);
   Gate gate_ GUARDED_BY(mutex_);
-  uint64_t first_gate_ GUARDED_BY(mutex_) = 0;  // earlier ones were meant for another role
-  uint64_t still_gate_ GUARDED_BY(mutex_) = 0;  // under which the data stand still
+  uint64_t first_gate_ GUARDED_BY(mutex_) = 0;  // gates with lower numbers were for another role
+  // The number of the gate at the last update, if no change was being applied then. Otherwise 0.
+  uint64_t still_gate_ GUARDED_BY(mutex_) = 0;
   Trust secured_ GUARDED_BY(mutex_) = Trust::kNone;
-  // From this position on the disk has what gate_.wanted says.
+  // When the disk has reached this position, the data deserve the trust in gate_.wanted.
   StreamPosition secured_at_ GUARDED_BY(mutex_) = 0;
   std::optional<uint64_t> offset_ GUARDED_BY(mutex_);
   int64_t reported_ms_ GUARDED_BY(mutex_) = 0;
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
   int64_t node_timeout_ms_ GUARDED_BY(mutex_) = 0;
 
-  // What the group records say.
+  // These cache the records that are stored with the data (server_state/group_records.h).
   uint64_t records_read_ GUARDED_BY(mutex_) = UINT64_MAX;
   std::shared_ptr<const Roster> roster_ GUARDED_BY(mutex_);
   std::string tokens_ GUARDED_BY(mutex_);
   std::string slots_text_ GUARDED_BY(mutex_);
   std::shared_ptr<const SlotRecord> slots_ GUARDED_BY(mutex_);
 
-  // -- a master
+  // -- used on a master
   std::optional<Term> term_ GUARDED_BY(mutex_);
-  std::map<NodeId, Peer> peers_ GUARDED_BY(mutex_);  // those with a link, or in the roster
+  // The replicas that have a link, or are in the roster.
+  std::map<NodeId, Peer> peers_ GUARDED_BY(mutex_);
   bool writes_tokens_ GUARDED_BY(mutex_) = false;
   uint64_t slot_writes_ GUARDED_BY(mutex_) = 0;  // the number of the last action::WriteSlots
-  StreamPosition slots_position_ GUARDED_BY(mutex_) = 0;  // it is acknowledged with this position
+  // That write is acknowledged when this stream position is.
+  StreamPosition slots_position_ GUARDED_BY(mutex_) = 0;
 
-  // -- a replica
+  // -- used on a replica
   std::deque<Mark> marks_ GUARDED_BY(mutex_);  // applied, and not acknowledged yet
   RosterVersion marked_roster_ GUARDED_BY(mutex_);
   StreamPosition roster_position_ GUARDED_BY(mutex_) = 0;

@@ -10,14 +10,14 @@
 namespace cobnut::cluster {
 namespace {
 
-// By the counters of INFO, which any thread may read.
+// Uses the counters of INFO, which any thread may read.
 bool database_has_keys(const Server& server, size_t db) {
   return std::ranges::any_of(server.shards.all(), [db](const Shard* shard) {
     return shard->keyspace.stats().databases[db].keys.get() > 0;
   });
 }
 
-// For each tick. `hint` is a shard that had a key the last time, and mostly still has.
+// This runs at each tick, so it first checks `hint`, the shard that had a key the last time.
 bool has_any_key(const Server& server, size_t& hint) {
   const auto has_key = [&] { return server.shards[hint]->keyspace.stats().keys.get() > 0; };
   if (has_key()) return true;
@@ -26,7 +26,8 @@ bool has_any_key(const Server& server, size_t& hint) {
   return true;
 }
 
-// A failover group must not give up these data either, so they count as keys there.
+// Returns whether there are function libraries, search indexes or unsent writes to stores. A
+// failover group must not lose these either, so it treats them like keys.
 bool has_other_data(const Server& server) {
   return server.stores.unsent_keys() > 0 || !server.saving.libraries().empty() ||
          !server.search->stats().empty();
@@ -41,7 +42,7 @@ bool slot_has_unsent_keys(const Server& server, uint32_t slot) {
   return !server.shards[server.shards.index_of_slot(slot)]->outbox.keys_in_slot(slot).empty();
 }
 
-// They are acknowledged writes, and this node can still send them.
+// Returns whether an outbox has acknowledged writes that this node can still send to a store.
 bool has_unsent_keys(const Server& server) {
   const auto is_served = [&](const auto& named) {
     return server.cluster.slots.state(slot_of(named.second.position)) != SlotState::kElsewhere;
@@ -124,7 +125,7 @@ void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
   if (role && (role->drops_keys || role->changes_group)) drop_group_data(server_, effects);
 }
 
-// The slots change while this server is a master: after it leads, and before it follows.
+// The slots change while this server is a master: after a promotion, and before a demotion.
 void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   Replication& replication = *server_.replication.replication;
   const std::optional<action::SetRole>& role = change.role;
@@ -136,12 +137,12 @@ void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   if (!role) return;
   if (!role->is_master)
     replication.follow_node(role->master_id, role->master_ip, role->master_port);
-  // A partial resync with the former group would not bring back what was dropped.
+  // A partial resync with the former replica set would not bring back the dropped data.
   if (role->changes_group) replication.forget_history();
   server_.stores.resume_waiting();  // writes that wait for a drain are redirected now
 }
 
-// No key expires meanwhile, because that would move the offset.
+// No key expires during the pause, because that would advance the replication offset.
 void LocalNode::pause_writes(bool pauses) {
   const bool leaves_expiry_to_master =
       pauses || server_.replication.is_replica.load() || server_.pauses.has(PauseReason::kFailover);

@@ -29,7 +29,7 @@ bool may_warn(std::map<std::string, int64_t>& recent, const std::string& what, i
          recent.emplace(what, now_ms + kLoginWarningPeriodMs).second;
 }
 
-// Returns an empty text for kNone, as text_for_callee() does.
+// Returns the explanation that the caller logs, or an empty text for kNone.
 Bytes text_for_caller(LoginFault fault) {
   switch (fault) {
     case LoginFault::kNone:
@@ -77,7 +77,8 @@ Bytes text_for_callee(LoginFault fault) {
 
 // ---- the caller
 
-// This member would refuse its own login, so it must not trust a callee without a password either.
+// Returns whether this member has no password to log in with, although it requires one from others.
+// It would refuse its own login, so it must not trust a callee without a password either.
 bool LoginGuard::lacks_password() const {
   return rules_.password_hash == acl::password_hash("") && !users_.default_is_open();
 }
@@ -118,8 +119,9 @@ bool LoginGuard::is_protected(bool is_loopback) {
   return !is_loopback && rules_.is_protected && !users_.default_needs_password();
 }
 
-// A user without a password accepts any, but the proof needs a key that both sides have. This
-// member's own masterauth is one, so that a running group can get its first password.
+// A user without a password accepts any password, but the proof needs a key that both sides have.
+// So the empty password is accepted, and also this member's own masterauth, which lets a running
+// failover group get its first password.
 std::vector<std::string> LoginGuard::keys_of(Bytes user) {
   const acl::UserPointer found = users_.find(user);
   if (found == nullptr || !found->is_on()) return {};
@@ -127,8 +129,10 @@ std::vector<std::string> LoginGuard::keys_of(Bytes user) {
   return {acl::password_hash(""), rules_.password_hash};
 }
 
-// A process at a dead member's address could relay its calls to a living member, and so pass for
-// that one. Address translation also changes the address, so the entry decides then.
+// A process at a dead member's address could relay calls to a living member, and so pass for the
+// dead one. Then the dialed address differs from this socket's. Address translation has that effect
+// too, so the login is refused only if the caller has dialed another member's entry in
+// failover-peers.
 LoginFault LoginGuard::admit(const LoginHello& hello, Bytes own_address) {
   const acl::UserPointer user = users_.find(hello.user);
   if (user == nullptr || !users_.may_run(*user, {"psync"})) return LoginFault::kNoPermission;

@@ -1,10 +1,11 @@
-// Who may use the bus of a failover group, and the warnings about logins that fail.
+// LoginGuard decides who may use the bus of a failover group, and warns about logins that fail.
 //
-// A member logs in as its replication does, and a caller needs the permission of a replica. A link
-// outlives a change of the password, as a client's connection does. The guard reads the users and
-// the group's view, but no shard, so it works while the data are loaded.
+// A member logs in with the credentials of its replication, and a caller needs the permissions of a
+// replica. A link stays open when the password changes, as a client's connection does. The guard
+// reads the users and the failover group's view, but no shard, so it works while the data are being
+// loaded.
 //
-// Owner: the bus thread.
+// Only the bus thread uses it.
 #pragma once
 
 #include <cstdint>
@@ -25,15 +26,17 @@ namespace cobnut::cluster {
 
 class LoginGuard final : private BusLogin::Judge {
  public:
-  // All three outlive the guard, and `rules` may change between its calls.
+  // All three arguments must outlive the guard. `rules` may change between its calls.
   LoginGuard(Users& users, const ClusterState& cluster, const LoginRules& rules)
       : users_(users), cluster_(cluster), rules_(rules) {}
 
+  // call() makes the login for an outgoing link, and answer() makes it for an incoming link.
   std::unique_ptr<BusLogin> call(const std::string& host, uint16_t bus_port);
   std::unique_ptr<BusLogin> answer();
-  bool has_user(const BusLogin& login);  // It is false after ACL DELUSER.
+  // Returns false once ACL DELUSER has removed the link's user.
+  bool has_user(const BusLogin& login);
 
-  // Reports a link that has ended during its login. `why` counts if the login has no fault.
+  // These log a link that has ended during its login. They show `why` if the login has no fault.
   void report_call(const BusLogin& login, Bytes why, int64_t now_ms);
   void report_answer(const BusLogin& login, Bytes why, int64_t now_ms);
 
@@ -51,7 +54,9 @@ class LoginGuard final : private BusLogin::Judge {
   Users& users_;
   const ClusterState& cluster_;
   const LoginRules& rules_;
-  Warnings calls_, answers_;  // They are separate, so strangers cannot silence those about members.
+  // Outgoing and incoming links have separate limits, so that strangers who connect cannot suppress
+  // the warnings about members.
+  Warnings calls_, answers_;
 };
 
 }  // namespace cobnut::cluster

@@ -9,7 +9,8 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr size_t kNameLookupsMax = 2 * kSeedsMax;  // at once: the seeds, and hostnames
+// The most look-ups that run at once. It leaves room for all seeds, and as many hostnames.
+constexpr size_t kNameLookupsMax = 2 * kSeedsMax;
 
 }  // namespace
 

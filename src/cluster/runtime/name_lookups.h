@@ -1,5 +1,5 @@
-// Looks up the addresses of seeds and hostnames. A look-up may take long, so each has a thread of
-// its own, which nobody waits for. The bus thread.
+// Resolves seeds and hostnames to addresses. A look-up may take long, so each runs on a detached
+// thread of its own. Only the bus thread uses this class.
 #pragma once
 
 #include <memory>
@@ -13,16 +13,16 @@ namespace cobnut::cluster {
 
 class NameLookups {
  public:
-  // Does nothing while this seed is being looked up, or too many are.
+  // Starts a look-up. It does nothing if this seed is already being looked up, or too many are.
   void begin(const Seed& seed);
-  // Those that have ended since the last call. A failure is only logged.
+  // Returns the look-ups that have succeeded since the last call. Failures are only logged.
   std::vector<input::LookedUp> take_results();
 
  private:
   struct Lookup;
 
   std::vector<std::shared_ptr<Lookup>> lookups_;
-  std::set<std::string> failed_;  // hosts whose failure is in the log
+  std::set<std::string> failed_;  // the hosts whose failure has already been logged
 };
 
 }  // namespace cobnut::cluster

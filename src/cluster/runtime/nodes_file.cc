@@ -17,7 +17,7 @@
 namespace cobnut::cluster {
 namespace {
 
-// Redis and Valkey lock nodes.conf itself.
+// Detects a running Redis or Valkey, which locks nodes.conf itself instead of a second file.
 bool is_locked(const std::string& path) {
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (file < 0) return false;
@@ -70,7 +70,8 @@ Status NodesFile::save(const ClusterView& view) const {
   return Ok{};
 }
 
-// A file that cannot be read says nothing. A cluster of one node has all of its keys here.
+// A file that cannot be read or parsed does not stop the start. Neither does a cluster of one node,
+// because all of its keys are here.
 Status check_start_outside_cluster(const std::string& path) {
   Result<std::string> text = read_small_file(path);
   if (!text.ok()) return Ok{};

@@ -1,8 +1,8 @@
-// nodes.conf on disk. After a crash the file has its old content or its new one, never a mixture.
-// A lock on a second file keeps two nodes from sharing one id. The file stays in the directory of
-// the start, also after CONFIG SET dir.
+// NodesFile reads and writes nodes.conf. After a crash the file has its old content or its new one,
+// never a mixture. A lock on a second file keeps two nodes from sharing one id. The file stays in
+// the directory that was current at the start, even after CONFIG SET dir.
 //
-// Owner: the main thread at the start, then the bus thread.
+// The main thread uses it at the start, and the bus thread afterwards.
 #pragma once
 
 #include <optional>
@@ -20,9 +20,10 @@ class NodesFile {
   NodesFile(const NodesFile&) = delete;
   NodesFile& operator=(const NodesFile&) = delete;
 
-  // Takes the lock, and reads the file. Nothing: it is missing or empty, so the node is new.
+  // Takes the lock and reads the file. Returns nullopt if it is missing or empty, so the node is
+  // new.
   Result<std::optional<ClusterView>> open();
-  // Returns when the disk has it.
+  // Replaces the file, and returns when the new content is synced to disk.
   Status save(const ClusterView& view) const;
 
  private:
@@ -32,8 +33,9 @@ class NodesFile {
   int lock_ = -1;
 };
 
-// For a start with cluster-enabled no. An error: the file says that this server is one of several
-// nodes with slots. Writes to it would be lost when it returns to them.
+// Checks a start with cluster-enabled no. Returns an error if the file says that this server
+// belongs to a failover group, or to a cluster of several nodes with slots. Writes to it would be
+// lost when it rejoins them.
 Status check_start_outside_cluster(const std::string& path);
 
 }  // namespace cobnut::cluster

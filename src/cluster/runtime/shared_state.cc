@@ -11,7 +11,8 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr char kDoesNotRun[] = "ERR The cluster bus does not run: the server starts or stops";
-// Heartbeats that may wait for the shards, at 3 to 13 KB each. Channels limits the publications.
+// At most this many heartbeats, of 3 to 13 KB each, may wait while the shards apply a change.
+// Pub/sub messages do not count, because Channels limits them.
 constexpr size_t kWaitingSendsMax = 10'000;
 
 }  // namespace
@@ -31,7 +32,7 @@ void SharedState::start(input::Start start) {
   const MutexLock lock(mutex_);
   runs_ = true;
   step_locked(std::move(start));
-  step_settings();  // CONFIG SET works while the data are loaded
+  step_settings();  // CONFIG SET may have changed them while the data were being loaded
   actions_.saves = true;
 }
 
@@ -68,7 +69,7 @@ void SharedState::tick(input::Tick tick) {
   const MutexLock lock(mutex_);
   if (in_transaction_) return;
   const bool gets_master = actions_.role ? !actions_.role->is_master : changes_role_ && !is_master_;
-  if (gets_master) {  // the tick still describes the old stream
+  if (gets_master) {  // the tick still describes the stream of the previous master
     tick.offset = 0;
     tick.link_down_ms = kForever;
   }
@@ -128,9 +129,10 @@ void SharedState::close_links(const std::function<bool(const BusStats::Link&)>& 
   }
 }
 
-// ---- the shards know first
+// ---- changes that the shards must apply first
 
-// A replica owns no slot, so its heartbeats need not wait for a full sync that holds the shards.
+// Returns whether saving and sending must wait until the shards have applied a change. A replica
+// owns no slot, so its heartbeats need not wait for a full sync that holds the shards.
 bool SharedState::awaits_shards() const {
   return actions_.role || changes_role_ || begins_term_ ||
          (actions_.roster && actions_.roster->is_first) ||
@@ -168,7 +170,8 @@ void SharedState::end_transaction() {
   in_transaction_ = false;
 }
 
-// A link must not lose a message from its middle, so it is closed.
+// Drops the waiting messages if they are too many. A link must not skip a message, so their links
+// are closed.
 void SharedState::limit_waiting_sends() {
   const auto is_heartbeat = [](const action::Send& send) { return !send.is_publication; };
   const auto waiting = static_cast<size_t>(std::ranges::count_if(actions_.sends, is_heartbeat));

@@ -1,11 +1,12 @@
-// BusState behind a mutex, with the actions that nobody has performed yet. The bus thread steps it
-// for messages and ticks. Loops step it for admin requests, PUBLISH and CONFIG SET, so that the
-// next command of a client sees the result.
+// SharedState guards BusState with a mutex, and keeps the actions that nobody has performed yet.
+// The bus thread steps the state for messages and ticks. The loops step it for admin requests,
+// PUBLISH and CONFIG SET, so that a client's next command sees the result.
 //
-// This class keeps the order of the stages of Actions. While the shards of a master have not
-// followed a change, nothing is saved or sent, and the view stays the old one (I22).
+// This class enforces the order of the stages of Actions. Until the shards of a master have applied
+// a change, nothing is saved or sent, and commands see the old view (I22).
 //
-// Any thread. The mutex is never held during I/O, nor while a shard is locked or left (I17).
+// Any thread may call it. The mutex is never held during I/O, or while a shard is being locked or
+// unlocked (I17).
 #pragma once
 
 #include <map>
@@ -19,7 +20,7 @@
 
 namespace cobnut::cluster {
 
-// Stage 2 of Actions.
+// The actions that are applied while all shards are held, which are stage 2 of Actions.
 struct LocalChange {
   std::optional<action::SetRole> role;
   std::vector<action::SetSlot> slots;
@@ -30,53 +31,57 @@ struct LocalChange {
 // The stages of Actions that the bus thread may perform now.
 struct BusWork {
   Actions actions;
-  std::shared_ptr<const ClusterView> to_save;  // if actions.saves
-  size_t published_bytes = 0;                  // counts the publications in actions.sends
+  std::shared_ptr<const ClusterView> to_save;  // set if actions.saves is true
+  size_t published_bytes = 0;                  // the size of the pub/sub messages in actions.sends
   bool needs_shards = false;  // a job has to call begin_change(), with all shards held
 };
 
 struct OpenLink {
   LinkId id;
-  BusStats::Link stats;  // without the node
+  BusStats::Link stats;  // its field `node` is not filled in
 };
 
 class SharedState {
  public:
   SharedState(const BusSettings& settings, const ClusterView* saved);
 
-  // Inputs count only from load() or start() until stop(), which answers all requests that wait.
+  // Inputs are ignored before load() or start(), and after stop(). stop() answers all waiting
+  // requests with an error.
   void load();
   void start(input::Start start);
   void stop();
 
   // -- inputs
   void step(const Input& input);
-  bool receive(const input::Received& received);  // false: not now, a transaction runs
+  // Returns false if a transaction runs. The caller must then offer the message again later.
+  bool receive(const input::Received& received);
   void tick(input::Tick tick);
   LinkId new_link_id();  // The state hears of that link by input::Accepted.
   void administer(AdminRequest request, Cluster::Done done);
-  bool publish(const input::Publish& publish, size_t bytes);  // false: the bus does not run
+  bool publish(const input::Publish& publish, size_t bytes);  // returns false if the bus is off
   void set_settings(const BusSettings& settings);
   void change_faults(const std::function<void(BusFaults&)>& change);
   void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen);
 
-  // -- for the thread that holds all shards, which applies the change between the two calls
+  // -- The thread that holds all shards calls these. It applies the change between the first two.
   LocalChange begin_change();
   void end_change();
-  // Neither a message nor a tick comes between the requests of one transaction. Else the old owner
-  // could claim a slot back between DELSLOTS and ADDSLOTS. False: it has begun already.
+  // Keeps messages and ticks away between the requests of one transaction. Otherwise the old owner
+  // could claim a slot back between DELSLOTS and ADDSLOTS. Returns false if the transaction has
+  // already begun.
   bool begin_transaction();
   void end_transaction();
 
   // -- for the bus thread
   BusWork take_work();
-  // When it has to take work or to tick, by the monotonic clock. 0: there is work now.
+  // Returns the monotonic time at which the bus thread must take work or tick, or 0 if there is
+  // work now.
   int64_t next_turn_ms();
   int64_t next_tick_ms();
   void answer(uint64_t ticket, const Cluster::Answer& answer);
   void set_links(std::vector<OpenLink> links, uint64_t overflows);
 
-  // -- as in Cluster
+  // -- These implement the functions with the same names in server_state/cluster.h.
   std::shared_ptr<const ClusterView> view();
   std::shared_ptr<const ClusterView> newest_view();
   BusStats bus_stats();
@@ -103,14 +108,17 @@ class SharedState {
   std::map<uint64_t, Cluster::Done> requests_ GUARDED_BY(mutex_);  // at most one for each client
 
   bool asked_for_shards_ GUARDED_BY(mutex_) = false;
-  bool changes_shards_ GUARDED_BY(mutex_) = false;  // between begin_change() and end_change()
-  bool changes_role_ GUARDED_BY(mutex_) = false;    // the same
-  bool begins_term_ GUARDED_BY(mutex_) = false;     // the same
-  bool is_master_ GUARDED_BY(mutex_) = true;        // as the shards know it
+  // These three tell what the change between begin_change() and end_change() includes: slots, the
+  // role, and the first roster of an epoch.
+  bool changes_shards_ GUARDED_BY(mutex_) = false;
+  bool changes_role_ GUARDED_BY(mutex_) = false;
+  bool begins_term_ GUARDED_BY(mutex_) = false;
+  bool is_master_ GUARDED_BY(mutex_) = true;  // the role that the shards were last told
 
   std::shared_ptr<const ClusterView> view_ GUARDED_BY(mutex_);
   bool view_is_old_ GUARDED_BY(mutex_) = false;
-  bool has_stepped_ GUARDED_BY(mutex_) = false;  // since view_ was made: its counters may be old
+  // A step has run since view_ was made, so the counters in view_ may be out of date.
+  bool has_stepped_ GUARDED_BY(mutex_) = false;
   std::vector<OpenLink> links_ GUARDED_BY(mutex_);
   uint64_t overflows_ GUARDED_BY(mutex_) = 0;
 };

@@ -23,14 +23,16 @@ namespace {
 constexpr size_t kShownBytes = 128;
 constexpr int64_t kEvictionStallMs = 2000;  // eviction that frees nothing for so long has failed
 
-// Whether the keys take more than maxmemory, and nothing can change that. REQUIRES: a loop.
+// Returns whether the keys take more than maxmemory, and none can be evicted or demoted.
+// REQUIRES: the calling thread is a loop.
 bool is_out_of_memory(const Server& server) {
   const Options& options = server.options.current();
   if (options.maxmemory == 0 || server.budget.used() <= options.maxmemory) return false;
   return !has_evictable_keys(server) && !has_values_to_demote(server);
 }
 
-// Clients still read the keys on the source, so these must not idle here.
+// Returns the maps of the shards that have these slots. Clients still read the keys at the source,
+// so the keys must not expire here for being idle.
 std::vector<ShardMaps*> maps_of_slots(Server& server, const SlotSet& slots) {
   std::vector<ShardMaps*> all;
   for (uint32_t slot = 0; slot < kSlots; slot++) {
@@ -41,7 +43,7 @@ std::vector<ShardMaps*> maps_of_slots(Server& server, const SlotSet& slots) {
   return all;
 }
 
-// Whether the key is the same afterwards, whatever it was before.
+// Returns whether the command's result is independent of the key's previous value.
 bool replaces_key(const CommandSpec& spec, std::span<const Bytes> argv) {
   if (spec.name == "set")
     return argv.size() == 3 || (argv.size() == 5 && equal_ignore_case(argv[3], "pxat"));
@@ -49,7 +51,8 @@ bool replaces_key(const CommandSpec& spec, std::span<const Bytes> argv) {
          (spec.flags & (kTakesPayload | kAsking)) == kTakesPayload;
 }
 
-// The same for the members that it names.
+// Returns whether the command's result is independent of the previous state of the members that it
+// names.
 bool replaces_members(const CommandSpec& spec, std::span<const Bytes> argv) {
   if (spec.name == "hsetex") return equal_ignore_case(argv[2], "pxat");
   return (spec.flags & (kSetsMembers | kRemovesMembers)) != 0;
@@ -91,7 +94,7 @@ Result<bool> IncomingKeys::has_room(int64_t now_ms) {
       server_.options.current().maxmemory_policy + " finds none to evict"};
 }
 
-// The requests of the source leave the time of the shards at 0.
+// The source's requests leave the clocks of the shards at 0, so the clocks are advanced afterwards.
 Status IncomingKeys::in_slice(const std::function<Status()>& store) {
   if (!maps_digest_.empty() && maps_digest_ != server_.maps.digest())
     return Error{"The maps have changed after keys of a followed one were left out: try again"};
@@ -101,7 +104,8 @@ Status IncomingKeys::in_slice(const std::function<Status()>& store) {
   return stored;
 }
 
-// A library of the same name stays, whatever its code. So do the functions of other libraries.
+// Loads a function library. It replaces neither a library of the same name, whatever its code, nor
+// the functions of other libraries.
 void IncomingKeys::add_library(Bytes code) {
   const Bytes argv[] = {"function", "load", code};
   Result<std::string> ran = replay_.run_request(argv, 0, host_.effects());
@@ -130,7 +134,7 @@ Status IncomingKeys::apply(std::span<const Bytes> argv) {
       return Error{"The source has sent a malformed command"};
     return run(parser.argv());
   } else if (is("echo") && argv.back() == replication::Converter::kStreamMark) {
-    return Ok{};  // it is there to stop a target that lacks extended streams
+    return Ok{};  // this mark only stops a target that cannot read extended streams
   } else if (!is("ping") && !is("spublish")) {
     return run(argv, gives_map_ttl);
   }
@@ -160,7 +164,8 @@ Status IncomingKeys::run(std::span<const Bytes> argv, bool gives_map_ttl) {
   return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
 }
 
-// A command that also names other keys makes these stale, unless it only removes them.
+// Returns whether the command is skipped because it names a key of a map that follows its database.
+// Its other keys then become stale. A command that only removes keys is not skipped.
 bool IncomingKeys::leaves_out_followed(const CommandSpec& spec) {
   const auto is_followed = [&](const Key& key) { return server_.stores.is_followed(0, key.bytes); };
   if (spec.key_flags.has(KeyFlags::kReplacesRow) || std::ranges::none_of(keys_, is_followed))
@@ -207,7 +212,7 @@ void IncomingKeys::on_changes(const Effects& effects) {
     if (event == Event::kOutdated) continue;  // a store may report millions of absent keys
     const bool is_of_members =
         event == Event::kHexpired || event == Event::kSexpired || event == Event::kZexpired;
-    // A key goes with its last member, and no command of the source has asked for that.
+    // A key is also removed when its last member expires, without any command of the source.
     const bool is_removed = change.kind == Mutation::Kind::kRemoved && !effects.ignores_expiry();
     if (!is_of_members && !is_removed && !change.is_whole()) continue;
     const MutexLock lock(mutex_);

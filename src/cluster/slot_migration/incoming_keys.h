@@ -1,16 +1,17 @@
-// Stores at the target what the source sends.
+// IncomingKeys stores the keys and changes that the source of a slot migration sends.
 //
-// The target expires and evicts these keys like all others. So a change may find that its key, or a
-// member of it, is gone here and not at the source. Such a change is left out. An evicted key then
-// stays away. An expired one is stale, until the source removes it or sends all of it. So are both
-// keys of a rename that is left out.
+// The target expires and evicts these keys like all others. So a change may arrive for a key or a
+// member that is gone here, but not at the source. Such a change is skipped. An evicted key then
+// stays absent. An expired key becomes "stale" until the source removes it or sends its whole
+// value. Both keys of a skipped rename become stale too.
 //
-// With a tier it demotes values before each slice, and waits while the disk is behind.
+// With a disk tier, it demotes values before each batch of requests, and waits while the disk is
+// behind.
 //
-// The keys of a followed map are not stored (rule F7 of src/store/FOLLOW.md).
+// The keys of a map that follows its database are not stored (rule F7 of src/store/FOLLOW.md).
 //
-// Owner: the slot migrator's thread, or a job for which it waits. Threads that hold shards report
-// the keys that expire or are evicted.
+// It runs on the slot migrator's thread, or in a job for which that thread waits. Threads that hold
+// shards report the keys that expire or are evicted.
 #pragma once
 
 #include <set>
@@ -27,7 +28,7 @@ namespace cobnut::cluster {
 
 class IncomingKeys final : public KeyReceiver, private ChangeListener {
  public:
-  // Both wait for all shards.
+  // The constructor and the destructor wait until they get all shards.
   IncomingKeys(const ServerHost& host, const SlotSet& slots);
   ~IncomingKeys() override;
   IncomingKeys(const IncomingKeys&) = delete;
@@ -42,6 +43,7 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   std::string problem() override;
 
  private:
+  // What a key has lost here: some members by expiry, or the whole key by expiry or by eviction.
   enum class Gone : uint8_t { kMembers, kExpired, kEvicted };
 
   void on_changes(const Effects& effects) override;
@@ -58,8 +60,10 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   bool gives_map_ttl_ = false;  // the next request sets the TTL of a map
   std::vector<Key> keys_;       // the keys of the running request
   std::set<std::string, std::less<>> stale_;
-  std::string maps_digest_;  // as of the first followed key; empty: none has come
-  // The lowest memory use since it went far above maxmemory, and the time of that.
+  // The digest of the maps' definitions when the first followed key was skipped, or empty before
+  // that.
+  std::string maps_digest_;
+  // The lowest memory use since it went far above maxmemory, and the time when it was reached.
   size_t least_used_ = SIZE_MAX;
   int64_t shrank_ms_ = 0;
 

@@ -21,8 +21,9 @@ bool Leftovers::clean_up(const std::vector<MigrationRecord>& records) {
   return has_more;
 }
 
-// The record says that the slots were granted, so it needs no further grant. It ends when the
-// SlotRecord has taken its place. An older replica needs it until the source has stopped asking.
+// A kTaken record shows that the source has granted the slots, so they are claimed without another
+// grant. The record is erased when the SlotRecord holds the slots. A replica of an older version
+// needs the record until the source has stopped asking.
 void Leftovers::finish(const MigrationRecord& taken) const {
   const SlotRecord slots = host_.slot_record();
   const bool is_held = (slots.held & taken.slots).any();
@@ -37,11 +38,13 @@ void Leftovers::finish(const MigrationRecord& taken) const {
   });
 }
 
-// False: keys are left.
+// Drops some keys of the record's slots, and erases the record after the last. Returns false if
+// keys are left.
 bool Leftovers::drop(const MigrationRecord& record) const {
+  // Keys are dropped only after a failed migration, or when another master has the slots (I25).
   ASSERT(record.kind == MigrationRecord::Kind::kArriving ||
-         record.kind == MigrationRecord::Kind::kDropped);  // I25
-  bool is_done = true;  // while writes are paused, there is no hurry
+         record.kind == MigrationRecord::Kind::kDropped);
+  bool is_done = true;  // stays true if writes are paused, since a quick retry would not help
   host_.write(host_.role_epoch(), [&] {
     SlotSet slots = host_.in_state(record.slots, SlotState::kElsewhere) & ~host_.slot_record().held;
     for (const MigrationRecord& other : host_.records()) {

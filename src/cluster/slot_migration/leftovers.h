@@ -1,6 +1,6 @@
-// Cleans up after the records of migrations that no longer run on this master. It claims the slots
-// that were taken, drops the keys that were left behind, and then the record. Owner: the slot
-// migrator's thread.
+// Cleans up after migrations that have a record but no longer run on this master. It claims the
+// slots that were taken, drops the keys that were left behind, and then erases the record. Only the
+// slot migrator's thread uses it.
 #pragma once
 
 #include <map>
@@ -15,7 +15,8 @@ class Leftovers {
  public:
   explicit Leftovers(MigrationHost& host) : host_(host) {}
 
-  // `records`: all such records, none of them kGiven. True: more is due soon.
+  // `records` are the records of all such migrations, except those of kind kGiven. Returns true if
+  // work is left, so that it should be called again soon.
   bool clean_up(const std::vector<MigrationRecord>& records);
 
  private:

@@ -29,7 +29,8 @@ Status check_node(const ClusterView& view, bool minds_open_slots) {
   return Error{imports ? "Slots are being manually imported" : "Slots are being manually migrated"};
 }
 
-// `named`: the slots of earlier ranges. It gets those of these too.
+// Checks that `owner` has all these slots, and that none is in `named`, which holds the slots of
+// earlier requests. It adds them to `named`.
 Status check_ranges(const ClusterView& view, const std::vector<SlotRange>& ranges,
                     const NodeView& owner, SlotSet* named) {
   if (ranges.empty()) return Error{"No slot ranges specified"};
@@ -52,7 +53,8 @@ Status check_ranges(const ClusterView& view, const std::vector<SlotRange>& range
 }
 
 // A source that resumes has stopped claiming its slots, so the table may show them with any node.
-// It gets no verdict while a group other than its own claims one of them. It then asks that group.
+// While a replica set other than the source's claims one of them, the request is rejected. The
+// source then asks that replica set.
 Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& ranges,
                      const NodeView& source) {
   const SlotSet claimed = slots_where(slots_in(ranges) & ~view.unclaimed, [&](uint16_t slot) {
@@ -159,8 +161,8 @@ std::optional<SlotSet> MigrationManager::hidden_slots() const {
 
 // ---- the start
 
-// The slots of a migration in a snapshot may have moved again, so they are neither claimed nor
-// granted.
+// A log snapshot may be old, and the slots of its migrations may have moved again. So they are
+// neither claimed nor granted.
 void MigrationManager::prepare(input::Start& start) {
   MigrationHost& host = context_.host;
   const std::shared_ptr<const ClusterView> view = host.view();
@@ -214,8 +216,9 @@ int64_t MigrationManager::step(int64_t now_ms) {
   return std::min(now_ms + wait_ms, records_due_ms_);
 }
 
-// A replaced master that keeps some slots goes on under a new id of its group, and its records with
-// it. Any other record of another group is from an earlier membership.
+// A replaced master that keeps some slots continues under a new replica set id, and its records
+// move to that id. Any other record of another replica set is from an earlier membership, and is
+// erased.
 void MigrationManager::check_foreign_records() {
   MigrationHost& host = context_.host;
   const uint64_t role_epoch = host.role_epoch();
@@ -229,8 +232,8 @@ void MigrationManager::check_foreign_records() {
   led_ = {role_epoch, view->myself().group_id};
 }
 
-// This is where a new or restarted master finds the migrations of its group. True: more is due
-// soon.
+// Resumes or cleans up the recorded migrations that are not running. This is how a new or restarted
+// master finds those of its replica set. Returns true if it should be called again soon.
 bool MigrationManager::check_records() {
   const MigrationHost& host = context_.host;
   if (host.leads(host.role_epoch())) check_foreign_records();

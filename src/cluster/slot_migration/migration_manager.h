@@ -1,5 +1,6 @@
-// All migrations from and to one node: it begins them, steps them, and finds those that an earlier
-// master has left. It has no thread, socket or clock of its own. slot_migrator.h gives it these.
+// MigrationManager runs all slot migrations from and to one node. It begins them, steps them, and
+// finds those that an earlier master has left unfinished. It has no thread, socket or clock of its
+// own: slot_migrator.h provides these.
 #pragma once
 
 #include <memory>
@@ -18,26 +19,29 @@ class MigrationManager {
   // -- any thread
   MigrationStatus& status() { return context_.status; }
   const MigrationStatus& status() const { return context_.status; }
-  // Adds all of these migrations to the status, or none. `names` has one for each. Pass the result
-  // on to begin_exports().
+  // Checks the requests, and adds either all of them to the status or none. `names` has one name
+  // for each request. Pass the result to begin_exports().
   Result<std::vector<MigrationRecord>> admit_exports(const std::vector<ExportRequest>& requests,
                                                      const std::vector<std::string>& names);
   Status check(const ImportRequest& request) const;
-  // Amends what the bus tells the shards, by the records of migrations. Slots that are given away
-  // are not served, and keys that were taken are not dropped. REQUIRES: all shards are held.
+  // Corrects the slot changes that the bus tells the shards, by the records of migrations. Slots
+  // that were given away are not served, and keys that were taken over are not dropped.
+  // REQUIRES: all shards are held.
   void amend(std::vector<action::SetSlot>& changes) const;
+  // Returns the slots whose keys are here only because of a migration. Commands such as SCAN hide
+  // them.
   std::optional<SlotSet> hidden_slots() const;
 
-  // -- the start. REQUIRES: a job
-  // Erases a master's records that prove nothing. Then it takes out the slots whose keys are here
-  // because of a migration, so that the bus does not open them.
+  // -- at the start. REQUIRES: all shards are held
+  // On a master, erases the records that cannot be trusted. It also removes from `start` the slots
+  // whose keys are here because of a migration, so that the bus does not open them for importing.
   void prepare(input::Start& start);
 
   // -- the slot migrator's thread
   void set_settings(MigrationSettings settings) { context_.settings = std::move(settings); }
   void begin_exports(const std::vector<MigrationRecord>& records);
   void begin_import(std::unique_ptr<MigrationLink> link, const ImportRequest& request);
-  // Returns when it is due again, unless bytes arrive before.
+  // Advances all migrations. Returns the time of the next step, unless bytes arrive before then.
   int64_t step(int64_t now_ms);
   void end_all() { migrations_.clear(); }
 
@@ -53,7 +57,8 @@ class MigrationManager {
   std::vector<std::unique_ptr<SlotMigration>> migrations_;
   Leftovers leftovers_{context_.host};
   int64_t records_due_ms_ = 0;
-  std::pair<uint64_t, std::string> led_;  // the role and the group in which this node has last led
+  // The role epoch and the id of the replica set with which this node last was a master.
+  std::pair<uint64_t, std::string> led_;
 };
 
 }  // namespace cobnut::cluster

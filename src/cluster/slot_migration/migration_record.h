@@ -1,10 +1,11 @@
-// What a group remembers of a migration. It is a group record (server_state/group_records.h) named
-// "move:<name>", so a new or restarted master has it. Its value is a line such as
+// A MigrationRecord is what a replica set remembers of a slot migration. It is stored with the data
+// under the name "move:<name>" (server_state/group_records.h), so a new or restarted master has it.
+// Its value is a line such as
 //
-//   given <id of the other master> <id of its group> 0-99 200-200
+//   given <id of the other master> <id of its replica set> 0-99 200-200
 //
-// The record "move-of:<name>" has the id of the group itself. Version 0.1 would not read a longer
-// line, and writes no such record.
+// A second record, "move-of:<name>", has the id of the replica set that stored the first. It is
+// separate because version 0.1 could not read a longer line. That version writes no second record.
 #pragma once
 
 #include <optional>
@@ -18,7 +19,7 @@ struct MigrationRecord {
   enum class Kind : uint8_t {
     kGiven,     // at the source: only the target may serve the slots, unless it refuses
     kArriving,  // at the target: the keys are not complete
-    kTaken,     // at the target: they are, and the source has granted the slots
+    kTaken,     // at the target: all keys have arrived, and the source has granted the slots
     kDropped,   // the keys are to be dropped: the target refuses, or the source has lost the slots
   };
   static constexpr Bytes kPrefix = "move:", kGroupPrefix = "move-of:";
@@ -33,7 +34,7 @@ struct MigrationRecord {
 };
 
 std::string value_of(const MigrationRecord& record);
-// nullopt: it is another kind of group record, or malformed.
+// Parses a stored record. Returns nullopt if it is not a migration's record, or is malformed.
 std::optional<MigrationRecord> read_migration_record(Bytes full_name, Bytes value);
 
 }  // namespace cobnut::cluster

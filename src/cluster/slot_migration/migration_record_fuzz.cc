@@ -1,4 +1,4 @@
-// The record of a migration is refused, or it is the same after it was written and read again.
+// Checks that a migration's record is either refused, or survives writing and reading again.
 #include "base/assert.h"
 #include "cluster/slot_migration/migration_record.h"
 

@@ -1,13 +1,15 @@
-// Who may serve slots that change hands. With these rules no answered write is lost, whichever
-// master dies:
+// These rules decide who may serve the slots of a migration. They lose no acknowledged write,
+// whichever master dies. The source "closes" slots by making their commands wait, and "grants" them
+// by telling the target to take over. A record is "answered" when it is as safe as an acknowledged
+// write.
 //
-//   1. The source grants the slots only after its record of that is answered like a write. Its
-//      next master finds the record, and grants again.
-//   2. Only a master that has itself closed the slots and sent the rest may write that record. If
-//      no request comes in time, it opens them.
+//   1. The source grants the slots only after its record of the grant is answered. Its next master
+//      finds the record, and grants again.
+//   2. Only a master that has itself closed the slots and sent the last changes may write that
+//      record. If the target does not ask for the slots in time, the master reopens them.
 //   3. The target takes the slots by a record of its own, and claims them when that is answered.
-//   4. A target that does not have all keys records that. It refuses when the record is answered.
-//   5. The source takes the slots back only after a refusal, never after a time.
+//   4. A target that lacks keys records its refusal. It refuses when that record is answered.
+//   5. The source takes the slots back only after a refusal, never after a timeout.
 //
 // The functions have no state, socket or clock. SlotExport and SlotImport gather the inputs and
 // take the steps.
@@ -18,10 +20,10 @@
 namespace cobnut::cluster {
 
 struct SourceInputs {
-  bool has_record = false;    // the group's data say that the slots are given away
+  bool has_record = false;    // the replica set has recorded that the slots are given away
   bool is_answered = false;   // that record survives the death of this master
   bool is_closed = false;     // this master has closed the slots and sent all changes
-  bool is_requested = false;  // the target has all of them, and asks for the slots
+  bool is_requested = false;  // the target has all changes, and asks for the slots
   bool is_late = false;       // the slots have been closed for too long
   bool is_refused = false;
 };
@@ -39,9 +41,9 @@ constexpr SourceStep source_step(const SourceInputs& inputs) {
 
 enum class ImportVerdict : uint8_t { kNone, kTaken, kRefused };
 struct TargetInputs {
-  ImportVerdict record = ImportVerdict::kNone;  // in the group's data
+  ImportVerdict record = ImportVerdict::kNone;  // the verdict that the replica set has recorded
   bool is_answered = false;                     // that record survives the death of this master
-  bool is_complete = false;  // this master has stored all that the closed source had
+  bool is_complete = false;  // this master has stored all that the source had when it closed
   bool is_granted = false;
 };
 enum class TargetStep : uint8_t { kWait, kRecordTaken, kRecordRefused, kClaim, kRefuse };

@@ -1,5 +1,5 @@
-// Random walks through one migration. Masters on both sides die at any moment. A record that was
-// not answered then stays or vanishes. Messages come late, twice or never.
+// Tests the rules by random walks through one migration. Masters on both sides die at any moment. A
+// record that was not yet acknowledged then stays or vanishes. Messages come late, twice or never.
 #include "cluster/slot_migration/migration_rules.h"
 
 #include <doctest/doctest.h>
@@ -9,7 +9,7 @@
 namespace cobnut::cluster {
 namespace {
 
-// A weaker rule is a fact that a node takes for granted.
+// Each value weakens one rule: a node assumes a condition instead of checking it.
 enum class Weaker : uint8_t { kNo, kGrantEarly, kRefuseEarly, kTakeBack, kGrantOpen, kClaimEarly };
 
 class MigrationWorld {
@@ -45,7 +45,7 @@ class MigrationWorld {
     }
   }
 
-  // Nobody dies any more, and all messages arrive.
+  // Runs some rounds in which nobody dies and all messages arrive.
   void calm_down() {
     for (int round = 0; round < 5; round++) {
       given_answered_ = given_;
@@ -96,7 +96,8 @@ class MigrationWorld {
     refused_ |= step == TargetStep::kRefuse;
   }
 
-  // With a chance of 2 or 3, nobody dies.
+  // If `chance` is 0, the master dies and loses its unacknowledged record. If it is 1, the master
+  // dies and the record stays. If it is 2 or 3, nobody dies.
   void kill_source(uint64_t chance) {
     if (chance < 2) closed_ = false;
     if (chance == 0) given_ = given_answered_;

@@ -1,5 +1,6 @@
-// The status of this node's slot migrations, for other threads. The slot migrator's thread writes
-// it, except that any thread may add a migration. Any thread reads.
+// MigrationStatus lists this node's active and recent slot migrations, for commands and for the
+// bus. Any thread may read it, add a migration or cancel one. Only the slot migrator's thread
+// updates and ends the entries.
 #pragma once
 
 #include <deque>
@@ -19,17 +20,20 @@ class MigrationStatus {
   struct Entry {
     MigrationStats stats;
     SlotSet slots;
-    bool is_cancelled = false;  // the migration has yet to act on it
+    // A cancellation was requested, and the migration has not seen it yet.
+    bool is_cancelled = false;
   };
-  // Adds all or none: no slot may be in two active migrations of one direction.
+  // Adds all entries or none. It fails if a slot would be in two active migrations of one
+  // direction, if a name is taken, or above kActiveMax.
   Status add(const std::vector<Entry>& entries);
   Status has_room_for(const Entry& entry) const;
-  // These two do nothing when the migration has ended.
+  // These three do nothing if the migration has already ended.
   void set_state(const std::string& name, Bytes state);
   void end(const std::string& name, MigrationStats::End end, const std::string& message);
   void acknowledge(const std::string& name);
 
-  bool cancel_exports();  // false: none is active
+  bool cancel_exports();  // asks all exports to cancel; returns false if none is active
+  // Returns whether this migration was asked to cancel, and clears that request.
   bool take_cancel(const std::string& name);
 
   size_t active() const;

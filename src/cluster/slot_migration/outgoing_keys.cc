@@ -17,8 +17,8 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kWalkUs = 200;     // for which a shard is held
-constexpr size_t kKeysPerLook = 16;  // at the clock
+constexpr int64_t kWalkUs = 200;     // how long one slice of the walk holds a shard
+constexpr size_t kKeysPerLook = 16;  // keys visited between two reads of the clock
 
 void append_args(std::string& to, std::initializer_list<Bytes> argv) {
   append_record(to, {.argv = std::span(argv.begin(), argv.size())});
@@ -67,7 +67,7 @@ OutgoingKeys::~OutgoingKeys() {
   post_with_all_shards(server_, [this] { server_.change_listeners.remove(*this); }).wait();
 }
 
-// False: the rest of the shard has none of the slots.
+// Advances the cursor to the next migrating slot. Returns false if the shard has no further one.
 bool OutgoingKeys::skip_to_own_slots(const Keyspace& keyspace, uint64_t& cursor) const {
   const ScanPoint at = scan_point(cursor);
   const uint32_t end = keyspace.first_slot() + keyspace.slot_count();
@@ -78,7 +78,7 @@ bool OutgoingKeys::skip_to_own_slots(const Keyspace& keyspace, uint64_t& cursor)
   return slot < end;
 }
 
-// Visits the next few keys that are still to be sent. False: the shard has no more.
+// Visits the next few keys that are still to be sent. Returns false if the shard has no more.
 bool OutgoingKeys::step(uint64_t& cursor, const KeyReader::Visit& visit) const {
   const Keyspace& keyspace = server_.shards[shard_]->keyspace;
   cursor = keyspace.reader(0).scan(cursor, kKeysPerLook, [&](Bytes name, const Entry& entry) {
@@ -102,8 +102,8 @@ void OutgoingKeys::read_ahead() {
   ahead_.load();
 }
 
-// Changes during the slice count as part of the walk, since they have not held it up. A shard may
-// have only a few keys, so one step goes through several.
+// Changes that arrive during this call are not charged to the writers, since they have not delayed
+// the walk. A shard may have only a few keys, so one call can go through several shards.
 void OutgoingKeys::walk() {
   send();
   pace_.note_writes(produced());
@@ -143,7 +143,7 @@ void OutgoingKeys::walk_slice() {
   if (is_over) go_to_shard(shard_ + 1);
 }
 
-// Or to the first one after it that has any of the slots.
+// Moves the walk to the first shard from `index` on that has any of the slots.
 void OutgoingKeys::go_to_shard(size_t index) {
   uint32_t slot = server_.shards.first_slot(index);
   while (slot < kSlots && !slots_[slot]) slot++;
@@ -163,7 +163,8 @@ void OutgoingKeys::add_key(Bytes name) {
   add(records);
 }
 
-// When it is over, the slots close in the same job. From then on that makes writers wait.
+// When the drain is complete, the caller closes the slots in the same job. So writers keep waiting
+// although the drain ends here.
 bool OutgoingKeys::drain() {
   constexpr int64_t kDrainMostMs = 5000;
   const auto has_unsent = [this](const Shard* shard) {
@@ -186,7 +187,8 @@ bool OutgoingKeys::drain() {
   return false;
 }
 
-// Whether the key moves, and the walk will not come to it any more. REQUIRES: its shard is held.
+// Returns whether the key migrates, and the walk has already passed it.
+// REQUIRES: its shard is held.
 bool OutgoingKeys::has_passed(Bytes name) const {
   const Position position = key_position(name);
   if (!slots_[slot_of(position)]) return false;
@@ -194,10 +196,10 @@ bool OutgoingKeys::has_passed(Bytes name) const {
   return walk.is_over || walk.progress.has_passed(position);
 }
 
-// The target hides the keys until it has all, so a transaction need not stay one.
+// The target hides the keys until it has all of them, so a transaction need not arrive atomically.
 void OutgoingKeys::on_changes(const Effects& effects) {
   if (std::ranges::any_of(effects.changes(), &Effects::Change::is_whole)) fail("Data was flushed");
-  // These keys are sent as they are after all records, so the target gets none of their changes.
+  // These keys are sent whole after all records, so their single changes are left out.
   std::set<Bytes> sent_last;
   const auto gets_changes = [&](Bytes name) {
     return has_passed(name) && !sent_last.contains(name);
@@ -246,7 +248,8 @@ void OutgoingKeys::send() {
   converter_.convert(records);
 }
 
-// Records count with their own size until they are converted.
+// Returns how many bytes were produced for the target. Records that are not converted yet count
+// with their unconverted size.
 int64_t OutgoingKeys::produced() {
   const MutexLock lock(mutex_);
   return static_cast<int64_t>(link_.appended() - counts_from_ + records_.size());

@@ -1,11 +1,12 @@
-// What the source sends: the keys of some slots, and their changes. No snapshot is needed. A walk
-// goes over the slots in slices. A change is sent if the walk has passed its key. Otherwise the
-// walk finds the new value later. A rename is sent as such if the walk has passed both keys. If it
-// has passed only one, that key is sent whole, or its DEL.
+// OutgoingKeys sends the keys of migrating slots, and their changes, to the target. It needs no
+// snapshot. It walks over the slots in short slices. A change is sent if the walk has passed its
+// key. Otherwise the walk finds the new value later. A rename is sent as a rename if the walk has
+// passed both keys. If it has passed only one, that key's whole value is sent, or a DEL.
 //
-// The walk reads cold values ahead. A key that is sent out of turn is read in place.
+// The walk loads cold values (those in the disk tier) ahead, while it holds no shard. The value of
+// a key that is sent outside of the walk is read while its shard is held.
 //
-// Owner: the slot migrator's thread. Holders of shards add the changes.
+// The slot migrator's thread owns it. Threads that hold shards add the changes.
 #pragma once
 
 #include <set>
@@ -27,9 +28,10 @@ namespace cobnut::cluster {
 
 class OutgoingKeys final : public KeySender, private ChangeListener {
  public:
-  static constexpr size_t kWaitingMax = 256 << 20;  // bytes of changes that the target is behind
+  // The migration fails if more bytes of changes than this wait to be sent.
+  static constexpr size_t kWaitingMax = 256 << 20;
 
-  // Both wait for all shards.
+  // The constructor and the destructor wait until they get all shards.
   OutgoingKeys(ServerHost& host, const SlotSet& slots, SocketLink& link);
   ~OutgoingKeys() override;
   OutgoingKeys(const OutgoingKeys&) = delete;
@@ -48,7 +50,7 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   void end_changes() override { hears_ = false; }
 
  private:
-  // Only the holder of its shard touches it.
+  // The progress of the walk in one shard. Only the thread that holds that shard touches it.
   struct Walk {
     ScanProgress progress;
     bool is_over = false;
@@ -78,13 +80,14 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   uint64_t cursor_ = 0;      // the scan cursor in that shard
   ReadAhead ahead_;
   size_t steps_ahead_ = 0;  // how many steps of the walk ahead_ covers
+  // Changes are still forwarded. It becomes false when the slots close.
   bool hears_ = true;
 
   WritePace pace_;
-  uint64_t counts_from_ = 0;  // the byte of the link from which the target counts
+  uint64_t counts_from_ = 0;  // the offset in the link's output from which STORED counts
   bool throttles_ = false;
 
-  int64_t drains_since_ms_ = 0;  // monotonic; 0: no drain is under way
+  int64_t drains_since_ms_ = 0;  // when the wait for the stores began (monotonic), or 0
   Mutex mutex_;
   std::string records_ GUARDED_BY(mutex_);
   std::string problem_ GUARDED_BY(mutex_);

@@ -16,10 +16,10 @@
 namespace cobnut::cluster {
 namespace {
 
-// Adds the shards that the next few requests of a source need. Returns how many bytes they have, or
-// SIZE_MAX if the shards suffice for all that has arrived.
+// Adds the shards that the source's next few requests need. Returns the size of those requests in
+// bytes, or SIZE_MAX if the shards suffice for all that has arrived.
 size_t add_shards_of_import(const Server& server, Bytes unread, ShardSet& needed) {
-  constexpr size_t kRequestsMax = 256;  // and the rest of a transaction
+  constexpr size_t kRequestsMax = 256;  // a transaction is always taken to its end
   RequestParser parser;
   Arena arena;
   std::vector<Position> keys;
@@ -47,14 +47,15 @@ size_t add_shards_of_import(const Server& server, Bytes unread, ShardSet& needed
 
 }  // namespace
 
-// A master that refuses replicas may lack keys. A migration would make that the truth for its
-// slots.
+// A master that refuses replicas may lack keys. If it migrated its slots, that loss would become
+// permanent.
 bool ServerHost::leads(uint64_t role_epoch) const {
   return !stops_.load() && !server_.replication.is_replica.load() && !cluster_.refuses_replicas() &&
          server_.replication.role_epoch.load() == role_epoch;
 }
 
-// By the roster and the record of slots. Empty: there is neither, or one is of this node's group.
+// Returns the replica set to which the stored roster and slot record belong. The result is empty if
+// neither exists, or if one of them belongs to this node's replica set.
 std::string ServerHost::group_of_data() const {
   const GroupRecords& records = server_.group_records;
   std::vector<std::string> groups;
@@ -98,8 +99,8 @@ bool ServerHost::write(uint64_t role_epoch, const Job& job) {
   return write_to(server_.shards.all(), role_epoch, job);
 }
 
-// The role changes and pauses begin while all shards are held, so any one shard keeps them off. A
-// tier demotes from all shards before each slice.
+// A role changes and a pause begins only while all shards are held, so holding any one shard
+// prevents both. With a tier the job holds all shards, because it demotes from all of them.
 bool ServerHost::write_slice(uint64_t role_epoch, const MigrationLink& link, const SliceJob& job) {
   Slice slice;
   ShardSet needed(server_.shards);
@@ -176,7 +177,7 @@ bool ServerHost::drop_keys(const SlotSet& slots) {
 }
 
 void ServerHost::set_closed(const SlotSet& slots, bool closed) {
-  ASSERT(!closed || server_.shards.are_all_held());  // I31
+  ASSERT(!closed || server_.shards.are_all_held());  // no command runs while slots close (I31)
   for_each_slot(slots, [&](uint16_t slot) { closed_[slot].store(closed); });
   closings_.fetch_add(closed ? 1 : -1);
   server_.cluster.migrator->count_closed(closed);

@@ -1,4 +1,4 @@
-// The MigrationHost of a server: its shards, its group records, its bus and its sockets.
+// ServerHost implements MigrationHost with a real server's shards, stored records, bus and sockets.
 #pragma once
 
 #include <atomic>
@@ -15,7 +15,7 @@ class ServerHost final : public MigrationHost {
   // Executes a request at once. It is called while all shards are held.
   using AdminHandler = std::function<void(AdminRequest, Effects*)>;
 
-  // `loop` and `port` are those of the slot migrator's thread.
+  // `loop` and `mailbox` are those of the slot migrator's thread.
   ServerHost(Server& server, Cluster& cluster, AdminHandler requests, Loop& loop, Mailbox& mailbox)
       : server_(server),
         cluster_(cluster),
@@ -32,10 +32,13 @@ class ServerHost final : public MigrationHost {
   // -- the slot migrator's thread
   void set_source_address(std::string address) { source_address_ = std::move(address); }
   Server& server() const { return server_; }
-  Effects* effects() const { return effects_; }  // the running job's; nullptr: nobody listens
-  std::span<Shard* const> held() const { return held_; }     // by the job that runs
-  void set_throttled(const SlotSet& slots, bool throttled);  // with true and false in turn
-  // Runs a job whose caller holds all shards. The start may call it too, before that thread runs.
+  // Returns what records the changes of the running job, or nullptr if nobody listens.
+  Effects* effects() const { return effects_; }
+  std::span<Shard* const> held() const { return held_; }  // the shards that the running job holds
+  // Makes writes to these slots wait, or lets them run again. Call it with true and false in turn.
+  void set_throttled(const SlotSet& slots, bool throttled);
+  // Runs a job for a caller that already holds all shards. It may also be called at the start,
+  // before the slot migrator's thread runs.
   void run_locked(Effects* effects, const Job& job);
 
   // -- MigrationHost

@@ -15,9 +15,9 @@ namespace {
 using End = MigrationStats::End;
 using SlotStep = admin_request::MigrateSlots::Step;
 
-constexpr size_t kUnsentMax = 256 << 10;  // bytes, above which the walk waits
-constexpr int64_t kRepeatMs = 200;   // between two grants, and two attempts to connect for them
-constexpr size_t kReplyShown = 200;  // bytes
+constexpr size_t kUnsentMax = 256 << 10;  // the walk waits while more bytes are unsent
+constexpr int64_t kRepeatMs = 200;   // the pause before a grant or a connection attempt is repeated
+constexpr size_t kReplyShown = 200;  // the most bytes of a reply that an error quotes
 
 }  // namespace
 
@@ -151,7 +151,7 @@ std::string SlotExport::link_problem(int64_t now_ms) const {
 
 int64_t SlotExport::send(const ClusterView& view, int64_t now_ms) {
   if (context_.status.take_cancel(name())) return end(End::kCancelled);
-  // A walk over all slots is too dear for each slice, and close_slots() looks again.
+  // Checking every slot at each step would cost too much. close_slots() checks again in any case.
   if (now_ms - checked_ms_ >= kLater) {
     checked_ms_ = now_ms;
     if (!serves_all()) return end(End::kFailed, "Slots are no longer owned by myself");
@@ -177,7 +177,8 @@ bool SlotExport::serves_all() const {
          host_.in_state(record_.slots, SlotState::kServed) == record_.slots;
 }
 
-// The libraries go before the slots close, and those that are newer just after it.
+// Function libraries are sent when the walk ends. Those that were loaded later are sent just after
+// the slots close.
 int64_t SlotExport::send_keys(const NodeView& target, int64_t now_ms) {
   if (link_->unsent() > kUnsentMax) return kSoon;
   const bool is_caught_up = link_->unsent() == 0;
@@ -197,9 +198,10 @@ int64_t SlotExport::send_keys(const NodeView& target, int64_t now_ms) {
   return phase_ == Phase::kSnapshot ? kAtOnce : kSoon;
 }
 
-// Slots that have only just come here stay until their own migration is settled.
+// Closes the slots, so that their commands wait, and returns whether it has. Slots that have just
+// arrived here stay open until the migration that brought them is settled.
 bool SlotExport::close_slots() {
-  ASSERT(phase_ == Phase::kStreaming && !is_closed_);  // I31
+  ASSERT(phase_ == Phase::kStreaming && !is_closed_);  // the slots close only once (I31)
   for (const MigrationRecord& other : host_.records()) {
     if ((other.slots & record_.slots).any()) return false;
   }
@@ -218,7 +220,7 @@ void SlotExport::open_slots() {
 }
 
 int64_t SlotExport::await_request(int64_t now_ms) {
-  ASSERT(is_closed_);  // I31
+  ASSERT(is_closed_);  // no command may use the slots after the last change was sent (I31)
   const SourceStep step =
       source_step({.is_closed = is_closed_,
                    .is_requested = wants_slots_,
@@ -243,7 +245,7 @@ int64_t SlotExport::await_request(int64_t now_ms) {
   return kSoon;
 }
 
-// ---- afterwards
+// ---- after the slots are given
 
 bool SlotExport::store(MigrationRecord::Kind kind) {
   record_.kind = kind;
@@ -252,8 +254,8 @@ bool SlotExport::store(MigrationRecord::Kind kind) {
   return true;
 }
 
-// The group stops claiming the slots before it grants them. This master cannot know how far the
-// records of its predecessor have come, so it writes them again.
+// The replica set stops claiming the slots before it grants them. This master cannot know whether
+// its predecessor's records were acknowledged, so it writes them again.
 bool SlotExport::disown() {
   if (!is_disowned_ && (position_ || store(MigrationRecord::Kind::kGiven))) {
     is_disowned_ = host_.write(role_epoch_, [this] {
@@ -278,7 +280,8 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
   }
   if (!is_cobnut_) return grant_to_valkey(now_ms);
   if (!disown()) return kLater;
-  // Clients need not wait for the target's statement: a redirect harms nobody.
+  // Once another node claims the slots, clients need not wait for the target's confirmation,
+  // because a redirect does no harm.
   const bool is_claimed = owned_by(view, record_.slots, view.myself().id).none();
   if (is_closed_ && (is_claimed || now_ms - closed_ms_ > context_.settings.closed_ms))
     withhold_slots();
@@ -298,7 +301,8 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
   return now_ms - closed_ms_ < kRepeatMs || is_closed_ ? kSoon : kLater;
 }
 
-// From here on, commands for the slots get an error and wait no more.
+// Stops serving the slots. From here on, their commands get an error or a redirect, and do not
+// wait.
 void SlotExport::withhold_slots() {
   host_.with_all_shards([this] {
     const SlotSet served = host_.in_state(record_.slots, SlotState::kServed);
@@ -310,7 +314,8 @@ void SlotExport::withhold_slots() {
 
 // The grant is repeated, because the target may have a new master, or an older version.
 void SlotExport::grant(const NodeView& target, int64_t now_ms) {
-  ASSERT(phase_ == Phase::kGiven && is_disowned_);  // I37, and rule 1 of migration_rules.h
+  // Only slots that are recorded as given are granted (I37, and rule 1 of migration_rules.h).
+  ASSERT(phase_ == Phase::kGiven && is_disowned_);
   if (link_ == nullptr || linked_to_ != target.id || !link_problem(now_ms).empty()) {
     if (now_ms - connected_ms_ < kRepeatMs) return;
     keys_.reset();
@@ -321,7 +326,7 @@ void SlotExport::grant(const NodeView& target, int64_t now_ms) {
   }
 }
 
-// Valkey keeps no record and never refuses. So only the time can end the wait.
+// Valkey keeps no record and never refuses, so only a timeout can end the wait.
 int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
   if (granted_ms_ == 0) {
     link_->say("FAILOVER-GRANTED");
@@ -331,9 +336,11 @@ int64_t SlotExport::grant_to_valkey(int64_t now_ms) {
   return end(End::kFailed, "Unpaused before failover completed");
 }
 
-// The record ends last. A successor that still finds it asks the target again.
+// The migration's record is erased after the slots are taken back. A successor that still finds it
+// asks the target again.
 int64_t SlotExport::take_back() {
-  ASSERT(refuses_ || is_abandoned_);  // rule 5 of migration_rules.h
+  // A timeout alone never takes the slots back (rule 5 of migration_rules.h).
+  ASSERT(refuses_ || is_abandoned_);
   const bool took = host_.write(role_epoch_, [this] {
     const SlotSet given = host_.slot_record().given & record_.slots;
     host_.administer({SlotStep::kTake, ranges_of(given), {}});

@@ -1,5 +1,6 @@
-// One migration at its source. README.md has the conversation, and migration_rules.h the rules of
-// its end. Owner: the slot migrator's thread.
+// SlotExport runs one slot migration at its source. README.md describes the protocol, and
+// migration_rules.h has the rules for handing the slots over. Only the slot migrator's thread uses
+// it.
 #pragma once
 
 #include <memory>
@@ -12,7 +13,8 @@ namespace cobnut::cluster {
 
 class SlotExport final : public SlotMigration {
  public:
-  // `is_given`: the group has this record already, from an earlier master or an earlier start.
+  // `is_given` says that the replica set has already stored this record, under an earlier master or
+  // before a restart. The migration then resumes with granting the slots.
   SlotExport(MigrationContext& context, MigrationRecord record, bool is_given);
   ~SlotExport() override { open_slots(); }
 
@@ -23,11 +25,12 @@ class SlotExport final : public SlotMigration {
  private:
   enum class Phase : uint8_t {
     kConnecting,
-    kSnapshot,   // the walk goes on
+    kSnapshot,   // the existing keys are being sent
     kStreaming,  // only changes are sent
-    kClosed,     // the slots are closed, and the last change is sent
+    kClosed,     // commands for the slots wait, and the last change has been sent
     kGiven,      // the target may take the slots
-    kLeft,       // it has confirmed that, and will be told when the group cannot grant again
+    // The target has taken the slots. It is told RELEASED when they can never be granted again.
+    kLeft,
   };
 
   void set_phase(Phase phase, Bytes state);
@@ -49,7 +52,7 @@ class SlotExport final : public SlotMigration {
   void open_slots();
   int64_t await_request(int64_t now_ms);
 
-  // -- afterwards
+  // -- after the slots are given
   bool store(MigrationRecord::Kind kind);
   bool disown();
   bool is_taken(const ClusterView& view) const;
@@ -70,20 +73,21 @@ class SlotExport final : public SlotMigration {
   bool is_abandoned_ = false;
   bool has_warned_of_lost_target_ = false;
   bool is_disowned_ = false;          // this master has told the bus that the slots are given
-  bool is_closed_ = false;            // commands wait for the slots
-  std::optional<uint64_t> position_;  // after the newest record that this master has written
+  bool is_closed_ = false;            // commands for the slots wait
+  std::optional<uint64_t> position_;  // the stream position after this master's newest record
 
   std::unique_ptr<MigrationLink> link_;
   std::string linked_to_, linked_group_;  // the ids of a node and of its group
   int replies_awaited_ = 0;
   std::string refusal_;  // the target's error, which makes the link useless
-  int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;  // 0: never
+  // When this master last connected, sent ACK and granted the slots. 0 means not yet.
+  int64_t connected_ms_ = 0, acknowledged_ms_ = 0, granted_ms_ = 0;
 
   // -- what the target has said
   bool is_cobnut_;
   bool wants_pause_ = false, wants_slots_ = false, refuses_ = false;
   std::vector<std::string> wanted_keys_;
-  bool wants_keys_ = false;  // wanted_keys_ is complete
+  bool wants_keys_ = false;  // the target has named all keys that it needs again, in wanted_keys_
 
   std::unique_ptr<KeySender> keys_;
 };

@@ -12,12 +12,14 @@ namespace {
 
 using ImportStep = admin_request::MigrateSlots::Step;
 
-// How long a slice holds its shards. It has longer for many, since locking them takes time too.
+// These limit how long a slice of requests holds its shards. A slice with many shards gets longer,
+// since locking them takes time too.
 constexpr int64_t kStoreUs = 300, kStoreUsPerShard = 1;
-// A slice stores this much however long it takes. On a busy machine, its time alone may suffice for
-// fewer changes than arrive until the next slice. Then the source's writers would wait.
+// A slice stores at least this many bytes, however long that takes. On a busy machine, the time
+// limit alone could allow fewer changes than arrive between two slices. Then the source's writers
+// would wait.
 constexpr size_t kStoreBytesMin = 8 << 10;
-constexpr size_t kStepShown = 64;  // bytes
+constexpr size_t kStepShown = 64;  // the most bytes of a step's name that an error quotes
 
 }  // namespace
 
@@ -65,7 +67,7 @@ int64_t SlotImport::fail(const std::string& message) {
   return kOver;
 }
 
-// Why no grant will come over this link; empty: one may.
+// Returns why no grant can come over this link any more, or an empty string if one still can.
 std::string SlotImport::problem(int64_t now_ms) {
   if (!link_->problem().empty()) return "Connection lost to source: " + link_->problem();
   if (link_->is_drained() && now_ms - link_->heard_ms() > context_.settings.silence_ms)
@@ -81,8 +83,9 @@ std::string SlotImport::problem(int64_t now_ms) {
 
 // ---- the keys
 
-// The source may be a replaced master that does not know it yet. So no record of an earlier
-// migration gives way to this one: Leftovers ends those first.
+// Drops old keys of the slots, and stores this migration's record. The source may be a replaced
+// master that does not know it yet. So this waits until Leftovers has ended the records of earlier
+// migrations of these slots, and never overwrites them.
 int64_t SlotImport::clear() {
   bool is_clear = false, is_open = false;
   host_.write(role_epoch_, [&] {
@@ -116,8 +119,9 @@ int64_t SlotImport::receive(int64_t now_ms) {
   if (!stored.ok()) return fail(stored.error());
   if (phase_ == Phase::kComplete) requested_ms_ = now_ms;
   if (counts_from_ && phase_ != Phase::kComplete) report_progress();
-  // The less is on its way when the source closes the slots, the shorter its clients wait. A source
-  // that gets reports sees to that itself.
+  // The less data is in flight when the source closes the slots, the shorter its clients wait. So
+  // the pause is requested when all input is stored. A source that gets STORED reports picks the
+  // moment itself.
   if ((counts_from_ || link_->is_drained()) && std::exchange(owes_pause_request_, false))
     link_->say("REQUEST-PAUSE");
   return link_->is_drained() ? kLater : kAtOnce;
@@ -203,7 +207,7 @@ int64_t SlotImport::decide(int64_t now_ms) {
   // Valkey opens its slots again after a time, whatever it has granted.
   if (!is_cobnut_ && now_ms - requested_ms_ > context_.settings.closed_ms)
     return fail("The slots could not be taken while the source was paused");
-  // A record of an earlier master or link is written again, to learn when it is answered.
+  // A record from an earlier master or link is written again, to learn when it is acknowledged.
   const bool looks_back =
       is_granted_ && verdict_ == ImportVerdict::kNone && phase_ == Phase::kResumed;
   const ImportVerdict verdict = looks_back ? recorded_verdict() : verdict_;
@@ -221,7 +225,7 @@ int64_t SlotImport::decide(int64_t now_ms) {
       return claim();
     case TargetStep::kRefuse:
       link_->say("REFUSED");
-      is_cobnut_ = false;  // nothing follows that
+      is_cobnut_ = false;  // keeps fail() from sending FAILED after REFUSED
       return fail("The keys were incomplete when the source granted the slots");
     case TargetStep::kWait:
       break;
@@ -241,10 +245,13 @@ ImportVerdict SlotImport::recorded_verdict() const {
                                                         : ImportVerdict::kNone;
 }
 
-// Valkey never grants again, so nobody needs to remember that its slots were taken.
+// Stores the verdict in the migration's record. A Valkey source never grants twice, so its record
+// need not say that the slots were taken.
 int64_t SlotImport::record(ImportVerdict verdict) {
-  ASSERT(phase_ >= Phase::kComplete);        // rule 3 of migration_rules.h
-  ASSERT(verdict_ == ImportVerdict::kNone);  // rule 4: a verdict is final
+  // A verdict is recorded only when no more keys can come, and it is final (rules 3 and 4 of
+  // migration_rules.h).
+  ASSERT(phase_ >= Phase::kComplete);
+  ASSERT(verdict_ == ImportVerdict::kNone);
   bool is_stored = false;
   host_.write(role_epoch_, [&] {
     if (keys_ != nullptr && !keys_->problem().empty()) verdict = ImportVerdict::kRefused;
@@ -262,9 +269,11 @@ int64_t SlotImport::record(ImportVerdict verdict) {
   return kAtOnce;
 }
 
-// The SlotRecord takes the place of this migration's record. So a repeated grant changes nothing.
+// Claims the slots. The SlotRecord then replaces this migration's record, so a repeated grant
+// changes nothing.
 int64_t SlotImport::claim() {
-  ASSERT(verdict_ == ImportVerdict::kTaken);  // rule 3 of migration_rules.h
+  // The slots are claimed only after they are recorded as taken (rule 3 of migration_rules.h).
+  ASSERT(verdict_ == ImportVerdict::kTaken);
   bool is_late = false;
   const auto take = [&] {
     is_late = !is_cobnut_ && owned_by(*host_.view(), record_.slots, record_.peer) != record_.slots;

@@ -1,6 +1,6 @@
-// One migration at its target. README.md has the conversation, and migration_rules.h the rules of
-// its end. When it fails, its record stays, and Leftovers drops the keys. Owner: the slot
-// migrator's thread.
+// SlotImport runs one slot migration at its target. README.md describes the protocol, and
+// migration_rules.h has the rules for handing the slots over. If it fails, its record stays, and
+// Leftovers drops the keys. Only the slot migrator's thread uses it.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,8 @@ namespace cobnut::cluster {
 
 class SlotImport final : public SlotMigration {
  public:
-  // `resumes`: as in ImportRequest.
+  // `resumes` says that the source has already given the slots away, and has connected again to
+  // grant them.
   SlotImport(MigrationContext& context, MigrationRecord record, bool resumes,
              std::unique_ptr<MigrationLink> link);
 
@@ -25,10 +26,10 @@ class SlotImport final : public SlotMigration {
  private:
   enum class Phase : uint8_t {
     kClearing,   // older keys of the slots are dropped
-    kSnapshot,   // the source walks over the slots
-    kStreaming,  // it sends only changes
-    kComplete,   // it has closed the slots, and all has arrived
-    kResumed,    // no keys come over this link
+    kSnapshot,   // the source sends the existing keys
+    kStreaming,  // the source sends only changes
+    kComplete,   // the source has closed the slots, and all changes have arrived
+    kResumed,    // the source has reconnected only to grant the slots, and sends no keys
   };
 
   void introduce();
@@ -59,18 +60,20 @@ class SlotImport final : public SlotMigration {
   std::unique_ptr<MigrationLink> link_;
   std::unique_ptr<KeyReceiver> keys_;
   int64_t checked_ms_ = 0, acknowledged_ms_ = 0, requested_ms_ = 0;
-  uint64_t reported_ = 0;  // the byte of the link up to which it has said STORED
+  uint64_t reported_ = 0;  // the offset in the link's input up to which STORED was sent
 
   // -- what the source has said
   bool is_cobnut_;
-  bool is_acknowledged_ = false;  // Valkey reads nothing but the reply before its first ACK
+  // The source has sent its first ACK. Before that, Valkey reads nothing but the reply to
+  // ESTABLISH.
+  bool is_acknowledged_ = false;
   bool owes_pause_request_ = false;
-  std::optional<uint64_t> counts_from_;  // the byte of the link at which it has asked for STORED
-  bool is_granted_ = false;              // a grant has come, and is not answered yet
+  std::optional<uint64_t> counts_from_;  // the offset in the link's input from which STORED counts
+  bool is_granted_ = false;              // a grant has come, and the slots are not claimed yet
   bool is_released_ = false;
 
-  ImportVerdict verdict_ = ImportVerdict::kNone;  // as this master has recorded it
-  uint64_t position_ = 0;                         // after its record
+  ImportVerdict verdict_ = ImportVerdict::kNone;  // the verdict that this master has recorded
+  uint64_t position_ = 0;                         // the stream position after the verdict's record
   bool has_claimed_ = false;
 };
 

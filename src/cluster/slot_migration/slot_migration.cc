@@ -9,8 +9,8 @@ SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id) {
   return node == nullptr ? SlotSet() : slots & slots_in(node->slots);
 }
 
-// A replaced master may still show as a master, so the highest epoch of the group counts. A group
-// without backups may have taken a new id, and then only the node's own id finds it.
+// A replaced master may still show as a master, so the one with the highest epoch counts. A replica
+// set without backups may have taken a new id, and then only the node's own id finds its master.
 const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record) {
   const NodeView* best = nullptr;
   for (const NodeView& node : view.nodes) {

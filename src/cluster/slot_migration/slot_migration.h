@@ -10,13 +10,13 @@
 
 namespace cobnut::cluster {
 
-// A target says CAPA with this and the id of its group.
+// A target sends CAPA with this prefix and the id of its replica set, to show who has answered.
 constexpr Bytes kGroupCapability = "group:";
-// A source says CAPA with this if it wants to hear STORED.
+// A source sends CAPA with this word to ask for STORED reports.
 constexpr Bytes kProgressCapability = "progress";
 
 struct MigrationSettings {
-  std::vector<std::string> login;  // the arguments after AUTH; empty: there is no password
+  std::vector<std::string> login;  // the arguments of AUTH, or empty if there is no password
   int64_t silence_ms = 0;          // after this silence the other side counts as gone
   int64_t closed_ms = 0;           // how long commands may wait for closed slots
 };
@@ -27,19 +27,20 @@ struct MigrationContext {
   MigrationStatus status;
 };
 
-// The slots of the set that the view gives to the node `id`.
+// Returns those of `slots` that the node `id` owns in the view.
 SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id);
-// The node that leads the other group of a migration now. nullptr: the view knows none.
+// Returns the current master of the migration's other replica set, or nullptr if the view has none.
 const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record);
-// Whether a replica of this node may be of a version that knows only the records of migrations.
+// Returns whether a replica of this node may run an older version, which knows the records of
+// migrations but not the SlotRecord.
 bool has_older_replica(const ClusterView& view);
 std::string group_of(const NodeView& node);
 
 class SlotMigration {
  public:
-  // In how many milliseconds step() is due again, unless bytes arrive before.
+  // step() returns in how many milliseconds it is due again, unless bytes arrive before then.
   static constexpr int64_t kAtOnce = 0, kSoon = 1, kLater = 20;
-  static constexpr int64_t kOver = -1;  // the object is to be destroyed
+  static constexpr int64_t kOver = -1;  // the migration has ended, and the caller destroys it
   static constexpr int64_t kAckEveryMs = 1000;
 
   virtual ~SlotMigration() = default;

@@ -78,7 +78,7 @@ void SlotMigrator::adopt(ConnectedSocket socket, ImportRequest request) {
   });
 }
 
-// ---- its thread
+// ---- the slot migrator's thread
 
 bool SlotMigrator::before_poll() {
   if (ends_) {

@@ -1,5 +1,5 @@
-// The thread that migrates whole slots from and to this node. It has a loop for the connections of
-// the migrations. Unlike the bus thread, it waits for shards.
+// SlotMigrator is the thread that migrates whole slots from and to this node. It has an event loop
+// for the connections of the migrations. Unlike the bus thread, it may wait for shards.
 #pragma once
 
 #include <vector>
@@ -13,16 +13,16 @@ namespace cobnut::cluster {
 
 class SlotMigrator final : public SlotMigrations, private Mailbox, private Loop::Hooks {
  public:
-  // -- the main thread, in this order
+  // -- The main thread calls these, in this order.
   SlotMigrator(Server& server, Cluster& cluster, ServerHost::AdminHandler requests,
                const Options& options);
-  void prepare(input::Start& start, Effects* effects) {  // on a loop that holds all shards
+  void prepare(input::Start& start, Effects* effects) {  // runs on a loop that holds all shards
     host_.run_locked(effects, [&] { migrations_.prepare(start); });
   }
   Status start_thread();  // REQUIRES: the shards know their slots
-  // Moves write nothing from here on. The shards may be held.
+  // After this call, migrations write nothing more. The shards may be held.
   void stop() { host_.stop(); }
-  void end();  // REQUIRES: the shards are free, and the loops run
+  void end();  // ends the thread. REQUIRES: the shards are free, and the loops run
   ~SlotMigrator() override { discard_all(); }
 
   // -- any thread
@@ -46,7 +46,7 @@ class SlotMigrator final : public SlotMigrations, private Mailbox, private Loop:
  private:
   void wake() override { loop_.wake(); }
 
-  // -- its thread
+  // -- the slot migrator's thread
   bool before_poll() override;
   void after_poll() override;
   void on_timer() override {}
@@ -57,7 +57,7 @@ class SlotMigrator final : public SlotMigrations, private Mailbox, private Loop:
   MigrationManager migrations_;
   Thread thread_;
 
-  // -- its thread
+  // -- the slot migrator's thread
   int64_t due_ms_ = 0;
   bool ends_ = false;
 };

@@ -1,10 +1,11 @@
-// Decides when the writers of migrating slots wait, so that the migration ends at any speed of its
-// target.
+// WritePace decides when clients that write to migrating slots must wait, so that the migration
+// ends however slow its target is.
 //
-// While the target lags, clients may add half as many bytes as it stores. The other half serves the
-// walk, and then shrinks the lag. A target that reports no progress makes nobody wait.
+// While the target lags, clients may add half as many bytes as it stores. The other half is left
+// for sending the existing keys, and then for shrinking the lag. Nobody waits for a target that
+// reports no progress.
 //
-// All sizes are bytes of the link. It has no socket and no clock.
+// All sizes are in bytes as they are sent over the link. The class has no socket and no clock.
 #pragma once
 
 #include <algorithm>
@@ -17,10 +18,12 @@ class WritePace {
  public:
   static constexpr int64_t kNearBytes = 64 << 10;    // the lag at which the slots may close
   static constexpr int64_t kBurstBytes = 1 << 20;    // the most credit that writers can save up
-  static constexpr int64_t kDebtBytesMax = 8 << 20;  // bounds their wait after large writes
+  static constexpr int64_t kDebtBytesMax = 8 << 20;  // limits the wait after large writes
+  // Writers stop waiting for a target that has reported nothing for this long.
   static constexpr int64_t kStallMs = 1000;
 
-  // -- Each takes a total since the migration began.
+  // -- Each takes a total of bytes since the migration began. note_writes() charges the increase to
+  // the writers' credit, and note_walk() does not.
   void note_walk(int64_t produced) { produced_ = produced; }
   void note_writes(int64_t produced) {
     credit_ = std::max(credit_ - (produced - produced_), -kDebtBytesMax);
@@ -32,7 +35,8 @@ class WritePace {
     progress_ms_ = now_ms;
   }
 
-  // A target that never reports decides alone when it is near enough.
+  // Returns whether the lag is small enough to close the slots. It is always true for a target that
+  // never reports, since that one decides by itself when to ask for the pause.
   bool is_target_near() const { return !stored_ || produced_ - *stored_ <= kNearBytes; }
 
   // Returns whether writers wait from now on.

@@ -1,5 +1,5 @@
-// An executor in cluster mode without a bus, for tests. It serves the slots of the tags {a} and
-// {b}, and knows one other node. It has one client.
+// A test fixture with an executor in cluster mode, but without a bus. It serves the slots of the
+// hash tags {a} and {b}, knows one other node, and has one client.
 #pragma once
 
 #include "cluster/key_migration/key_migrator.h"
@@ -41,7 +41,8 @@ struct ClusterHarness : Harness {
     REQUIRE(try_with_shards(server, server.shards.all(), set, between_commands(mailbox)));
   }
   std::string ask(const std::string& lines) { return run(*client, lines + "\n"); }
-  std::string turn() {  // what is written without a new request
+  // Runs the executor until it is idle, and returns what it has written to the client meanwhile.
+  std::string turn() {
     do executor.run_turn(monotonic_clock_ms());
     while (executor.has_work());
     return std::exchange(written, {});

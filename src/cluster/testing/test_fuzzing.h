@@ -1,5 +1,5 @@
-// What the fuzz targets of this directory share. Random bytes are almost never a message or a
-// table, so the input also serves as a list of choices that build and damage valid ones.
+// Helpers for the fuzz targets of cluster/. Random bytes are almost never a valid message or node
+// table, so the input also serves as a list of choices that build valid ones and damage them.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ class FuzzChoices {
   explicit FuzzChoices(Bytes input) : rest_(input) {}
 
   bool is_over() const { return rest_.empty(); }
-  // REQUIRES: limit <= 65536.
+  // Returns a number below `limit`. REQUIRES: limit <= 65536.
   uint16_t below(size_t limit) {
     const size_t low = byte();
     return (limit > 256 ? low + 256 * byte() : low) % limit;
@@ -38,7 +38,8 @@ class FuzzChoices {
   Bytes rest_;
 };
 
-// Masters a, b and c have two slots each, and d is the replica of a. This node is a or d.
+// Returns a nodes.conf in which the masters a, b and c have two slots each, and d is the replica of
+// a. This node is d if `is_replica` is true, and otherwise a.
 inline std::string small_nodes_conf(bool is_replica) {
   const auto id = [](char digit) { return std::string(kNodeIdBytes, digit); };
   std::string text = id('a') + " ::1:1@2 master" + (is_replica ? "" : ",myself");
@@ -49,7 +50,7 @@ inline std::string small_nodes_conf(bool is_replica) {
   return text + " 0 0 1 connected\nvars currentEpoch 3 lastVoteEpoch 0\n";
 }
 
-// Whatever a node was told, it can start again from what it saves.
+// Asserts that the node can parse the nodes.conf that it would save now.
 inline void assert_can_restart(const BusState& state) {
   ASSERT(read_nodes_conf(write_nodes_conf(state.view())).ok());
 }

@@ -1,4 +1,4 @@
-// Ids for tests. Each repeats one digit.
+// Makes node ids for tests. Each id repeats one digit 40 times.
 #pragma once
 
 #include <string>

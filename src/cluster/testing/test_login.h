@@ -1,4 +1,4 @@
-// Test helpers: a callee with fixed rules, and the two sides of a login.
+// Helpers for tests of the bus login: a judge with fixed rules, and both sides of one login.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace cobnut::cluster {
 
-// It knows only the user "repl".
+// This judge knows only the user "repl".
 struct FixedJudge final : BusLogin::Judge {
   bool is_protected(bool is_loopback) override { return protects && !is_loopback; }
   std::vector<std::string> keys_of(Bytes user) override {
@@ -22,7 +22,8 @@ struct FixedJudge final : BusLogin::Judge {
   LoginFault verdict = LoginFault::kNone;
 };
 
-// The login has begun, and `hello` is on its way to the callee.
+// Both sides of a login that has just begun. `hello` is the caller's first frame, which the callee
+// has not received yet.
 struct LoginPair {
   explicit LoginPair(std::string key = "new key", std::string user = "repl")
       : caller({std::move(user), "b:16379", ""}, std::move(key)),

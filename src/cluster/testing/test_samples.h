@@ -1,4 +1,4 @@
-// The files of tests/data/bus_samples, which real servers have written.
+// Reads the files in tests/data/bus_samples, which Redis and Valkey servers have written.
 #pragma once
 
 #include <filesystem>
@@ -9,7 +9,7 @@
 
 namespace cobnut::cluster {
 
-// Their contents, by name.
+// Returns the contents of the samples with this file extension, by file name without it.
 inline std::map<std::string, std::string> bus_samples(const std::string& extension) {
   std::map<std::string, std::string> samples;
   for (const auto& entry :
