@@ -38,8 +38,8 @@ class BusState::Parts {
 
  private:
   static constexpr int64_t kReviewMs = 1000;
-  // With a shorter node timeout, one save of the table makes a node look dead. With a longer one
-  // (24 days), its products could overflow.
+  // These limit the node timeout. With a shorter one, a single save of nodes.conf makes a node look
+  // dead. With a longer one (24 days), multiples of it could overflow.
   static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
   void configure_member();
@@ -65,7 +65,7 @@ class BusState::Parts {
   void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
   void take(const input::Saved& saved);
   void take(const BusSettings& settings);
-  void take(const input::LookedUp&) {}  // only for scaling_
+  void take(const input::LookedUp&) {}  // Only scaling_ uses this input.
   void take(const input::Stop&) {}
 
   // Carries out a request that a rule of this node has made. No client waits for the answer.
@@ -89,8 +89,8 @@ class BusState::Parts {
   Ownership ownership_;
   Scaling scaling_;
   Failover failover_;
-  std::optional<action::Serve> serve_;      // as it was last told
-  std::optional<NodeReadiness> readiness_;  // the same
+  std::optional<action::Serve> serve_;      // the last value that was put into Actions
+  std::optional<NodeReadiness> readiness_;  // the last value that was put into Actions
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
 };
@@ -179,20 +179,22 @@ void BusState::Parts::take(const input::Start& start) {
 }
 
 void BusState::Parts::take(const input::Tick& tick) {
-  if (tick.is_loading != bus.is_loading) return;  // Start has overtaken it.
+  if (tick.is_loading != bus.is_loading) return;  // This tick was prepared before the load ended.
   if (!bus.is_loading) bus.replication = tick;
-  // A closed gate ends the link, but not a load that has begun.
+  // A closed gate (backups/gate.h) ends the replication link, but a snapshot that is being loaded
+  // goes on loading. So the replica counts as syncing until its data stop changing.
   bus.replication.syncs |= !bus.myself().is_master() && bus.copy.is_ruled &&
                            bus.copy.gate.epoch == 0 && !tick.copy.is_still;
   if (tick.migrations_active > 0 || !bus.myself().is_master()) bus.moved_ms = bus.now_ms;
   if (tick.replaces_keys) bus.synced_before_failover_ms = kNever;
-  // Replication takes a master that has lost its address for a new one, but the data are still
-  // good.
+  // When a master loses its address, replication treats it as a new master. The replica's data are
+  // still good, so the time of the last sync is kept.
   if (!bus.myself().head().has(node_flag::kNoAddress))
     bus.synced_ms = tick.link_down_ms == kForever ? bus.synced_before_failover_ms
                                                   : bus.now_ms - tick.link_down_ms;
   bus.next_tick_ms = bus.now_ms + bus.tick_ms();
-  // After this process stood still, the answers of the others may wait in its sockets.
+  // If this process was suspended, the answers of other nodes may still wait in its sockets. So
+  // this tick does not judge their silence.
   was_stopped_ = !was_stopped_ && ticked_ms_ != kNever &&
                  bus.since(ticked_ms_) > bus.tick_ms() + bus.timeout_ms() / 4;
   ticked_ms_ = bus.now_ms;
@@ -227,13 +229,14 @@ void BusState::Parts::take(const input::Received& received) {
     if (bus.settings.closes_link_on_drop) close_link(bus, link);
     return;
   }
-  // It is for failover_, on a link that belongs to no node.
+  // step() passes such a message to failover_. It arrives on a link that belongs to no node.
   if (message.type == MessageType::kModule && is_peer_message(message.data)) return;
   if (Node* sender = identify_sender(bus, link, message)) {
     take_header(*sender, message);
     take_body(*sender, link, message);
   }
-  // The PONG follows any UPDATE. So a replaced master knows it before its lease is renewed.
+  // The PONG is sent after any UPDATE, so a replaced master learns of its successor before the PONG
+  // renews its lease.
   const bool asks = message.type == MessageType::kPing || message.type == MessageType::kMeet;
   if (asks && bus.links.contains(link)) pong(bus, link, sender_takes_extensions(message));
 }
@@ -247,7 +250,8 @@ void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.zone = message.zone;
   if (std::exchange(sender.backup_count, message.backup_count) != message.backup_count)
     bus.changed_view();
-  // The flag means more for a master, so it does not count in a message from its time as a replica.
+  // `lacks_data` means more for a master than for a replica. So it is ignored if the role in the
+  // message differs from the sender's role in the table.
   sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
   if (message.current_epoch > bus.current_epoch) {
     bus.current_epoch = message.current_epoch;
@@ -308,7 +312,7 @@ void BusState::Parts::take(const input::Saved& saved) {
                : "This node takes no part in elections until it can save its cluster-config-file");
 }
 
-// Draws the consequences of what the step has changed.
+// Runs the rules that depend on what this step has changed, and adds their actions.
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
