@@ -5,7 +5,7 @@
 // Its text is "replica-set-id term gained-ms", followed by a word for each set that is not empty:
 //
 //   held=0-99,200-200  gone=100-199  given=300-300
-//   arrived=<group>:200-200  migrating=<group>:5-5  importing=<group>:400-401
+//   arrived=<set>:200-200  migrating=<set>:5-5  importing=<set>:400-401
 #pragma once
 
 #include <map>
