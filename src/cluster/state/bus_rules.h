@@ -30,13 +30,13 @@ struct BusRules {
   bool lease_is_per_term;
 
   // If true, a campaign begins only while a majority say that they miss the master, as after the
-  // pre-vote of Raft. If false, the master's FAIL flag is enough. That flag then outlasts the return
-  // of the master, so that its replicas can finish their election.
+  // pre-vote of Raft. If false, the master's FAIL flag is enough. That flag then outlasts the
+  // return of the master, so that its replicas can finish their election.
   bool needs_pre_vote;
 
   // If true, the pause between two attempts of a campaign doubles, and includes the time that a
-  // save of nodes.conf takes. So one of two candidates gets through even if each step takes seconds.
-  // If false, the pause grows linearly.
+  // save of nodes.conf takes. So one of two candidates gets through even if each step takes
+  // seconds. If false, the pause grows linearly.
   bool backs_off_exponentially;
 
   // If true, a node keeps what a partial resync needs. It keeps its data when it joins. When it has
