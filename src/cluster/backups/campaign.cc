@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/state/voters.h"
 
@@ -12,13 +12,12 @@ namespace {
 
 constexpr int64_t kAskAgainMs = 200;
 constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
-constexpr int64_t kBackOffMax = 8;  // times these pauses
+constexpr int64_t kBackOffMax = 8;  // The pauses stop growing after this many attempts.
 constexpr int64_t kPauseTurnsMax = 8;
 
-// Returns the pause before the next attempt. In a failover group it doubles, so that one of two
-// candidates gets through even if each step takes seconds.
+// Returns the pause that follows the given number of attempts. `first_ms` follows the first one.
 int64_t grown_pause_ms(const BusContext& bus, int64_t first_ms, int64_t attempts) {
-  if (!bus.is_failover_group()) return attempts * first_ms;
+  if (!bus.rules.backs_off_exponentially) return attempts * first_ms;
   return std::min(first_ms << std::max<int64_t>(attempts - 1, 0),
                   kPauseTurnsMax * turn_ms(bus) + first_ms);
 }
@@ -27,7 +26,7 @@ int64_t grown_pause_ms(const BusContext& bus, int64_t first_ms, int64_t attempts
 // it could get its votes, like after the pre-vote of Raft.
 bool most_miss_master(const BusContext& bus) {
   const Node& myself = bus.myself();
-  if (!bus.is_failover_group() || !bus.settings.keeps(Safeguard::kPreVote)) return true;
+  if (!bus.rules.needs_pre_vote || !bus.settings.keeps(Safeguard::kPreVote)) return true;
   const bool misses = has_missed(bus, *myself.master);
   return misses && is_majority(bus, [&](const Node& member) {
            const BackupMessage* const status = fresh_status(bus, member.id);
@@ -36,7 +35,7 @@ bool most_miss_master(const BusContext& bus) {
 }
 
 // The failure of a master is remembered for a while after it has come back. A master without slots
-// is replaced too, because its group may have taken some that the table does not show yet.
+// is replaced too, because its replica set may have taken some that the table does not show yet.
 bool lacks_leader(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.is_master()) return bus.copy.is_deposed() && is_heard_by_most(bus);
@@ -46,8 +45,9 @@ bool lacks_leader(const BusContext& bus) {
   return myself.master->is_failed() && most_miss_master(bus);
 }
 
-// Whether this master has paused for CLUSTER FAILOVER, and a living replica can win the epoch that
-// both have promised. An election of the master would undo that win, however slowly it comes.
+// Returns true if this master has paused for CLUSTER FAILOVER, and a living replica can win the
+// epoch that both have promised. An election of the master would undo that win, however slowly it
+// comes.
 bool awaits_successor(const BusContext& bus, uint64_t own_attempt) {
   const uint64_t promised = bus.copy.promise.epoch();
   if (!bus.paused_offset || promised == own_attempt || promised <= bus.copy.term) return false;
@@ -58,10 +58,10 @@ bool awaits_successor(const BusContext& bus, uint64_t own_attempt) {
   });
 }
 
-// A node that has joined while this one was away tells its group only with its first answer.
-bool may_be_in_own_group(const BusContext& bus, const Node& node) {
+// A node that has joined while this one was away tells its replica set only with its first answer.
+bool may_be_in_own_replica_set(const BusContext& bus, const Node& node) {
   const Node& head = node.head();
-  return is_in_own_group(bus, node) ||
+  return is_in_own_replica_set(bus, node) ||
          (head.added_ms > bus.myself().added_ms && head.answered_ping_ms == kNever);
 }
 
@@ -114,17 +114,18 @@ void Campaign::advance(BusContext& bus, Election& election, Leader& leader, bool
   if (gives_up_) finish(bus, election, leader);
 }
 
-// A master without data needs no election if no other node of its group has any. Its successor may
-// be in the table as a master, or not at all. A first roster would outrank that of a successor.
+// A master without data needs no election if no other node of its replica set has any. Its
+// successor may be in the table as a master, or not at all. A first roster would outrank that of a
+// successor.
 bool Campaign::is_alone_with_nothing(const BusContext& bus) {
   if (!own_data_version(bus).is_empty()) return false;
   const bool minds_syncs = bus.settings.keeps(Safeguard::kLastCopy);
   waits_for_.clear();
   for (const auto& node : bus.members.others()) {
-    if (!may_be_in_own_group(bus, *node) || node->make == Node::Make::kOther) continue;
+    if (!may_be_in_own_replica_set(bus, *node) || node->make == Node::Make::kOther) continue;
     const BackupMessage* const status = fresh_status(bus, node->id);
     // The report of a member comes with the newest lists that it knows.
-    const bool is_unreported = bus.is_failover_group() && peer_with(bus, node->id) == nullptr;
+    const bool is_unreported = !bus.rules.admits_by_gossip && peer_with(bus, node->id) == nullptr;
     if (status == nullptr || !status->data_version.is_empty() || (node->syncs && minds_syncs) ||
         is_unreported)
       waits_for_.push_back(node->id);
@@ -133,7 +134,7 @@ bool Campaign::is_alone_with_nothing(const BusContext& bus) {
          bus.since(bus.unknown_owner_ms) > bus.timeout_ms();
 }
 
-// It never tries while a living copy has newer data, because it could not win.
+// A copy never tries while a living copy has newer data, because it could not win.
 bool Campaign::is_our_turn(BusContext& bus) {
   if (awaits_successor(bus, epoch_)) return false;
   const Node& myself = bus.myself();
@@ -156,11 +157,12 @@ bool Campaign::is_our_turn(BusContext& bus) {
   }
   if (!newer.empty() || (own.is_empty() && !myself.is_master()))
     waits_for_ = newer.empty() ? NodeIds{myself.master->id} : newer;
-  const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
+  const int64_t delay_ms = rank == 0 ? replica_set_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
   return newer.empty() && bus.is_due(std::max(began_ms_ + delay_ms, backoff_until_ms_));
 }
 
 void Campaign::begin(BusContext& bus) {
+  ASSERT(!bus.is_loading);  // A member that loads is only a voter and a witness.
   epoch_ = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
   give_promise(bus, epoch_);
   // A master is a candidate in place of voting, so that no replica wins the same epoch.
@@ -178,7 +180,7 @@ void Campaign::ask(BusContext& bus, const Roster& roster) {
   if (bus.since(asked_ms_) < kAskAgainMs) return;
   asked_ms_ = bus.now_ms;
   BackupMessage request = {.kind = BackupMessage::Kind::kAskCopy,
-                           .group = bus.copy.group,
+                           .replica_set = bus.copy.replica_set,
                            .epoch = epoch_,
                            .data_version = own_data_version(bus)};
   NodeIds copies = roster.copies();
@@ -216,8 +218,9 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
 }
 
 void Campaign::finish(BusContext& bus, Election& election, Leader& leader) {
-  ASSERT(stage_ == Stage::kAsks && candidacy_->epoch() == epoch_);  // rule 4
-  ASSERT(gives_up_ || waits_for_.empty());                          // rule 7
+  // The promises are for this epoch (rule 4), and none that is needed is missing (rule 7).
+  ASSERT(stage_ == Stage::kAsks && candidacy_->epoch() == epoch_);
+  ASSERT(gives_up_ || waits_for_.empty());
   Node& myself = bus.myself();
   if (!myself.is_master() && bus.current_epoch != epoch_) return retry_soon(bus, kOvertakenMs);
   if (gives_up_)
@@ -255,14 +258,14 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMes
   } else {  // it has promised this epoch to another candidate, or a later one
     if (message.promise > bus.current_epoch) {
       bus.current_epoch = message.promise;
-      bus.changed();  // I26
+      bus.changed();  // The epoch is saved before a message shows it (I26).
     }
     retry_soon(bus, kOvertakenMs);
   }
 }
 
 void Campaign::back_off(BusContext& bus) {
-  const bool grows = bus.is_failover_group() && began_ms_ != kNever;
+  const bool grows = bus.rules.backs_off_exponentially && began_ms_ != kNever;
   backoff_until_ms_ =
       bus.now_ms + grown_pause_ms(bus, turn_ms(bus), grows ? std::max<int64_t>(attempts_, 1) : 1);
   if (stage_ != Stage::kWaits) retry_ms_ = bus.now_ms;

@@ -16,10 +16,10 @@
 namespace cobnut::cluster {
 namespace {
 
-// Adds the shards that the next few requests of a source need. Returns how many bytes they have, or
-// SIZE_MAX if the shards suffice for all that has arrived.
+// Adds the shards that the source's next few requests need. Returns the size of those requests in
+// bytes, or SIZE_MAX if the shards suffice for all that has arrived.
 size_t add_shards_of_import(const Server& server, Bytes unread, ShardSet& needed) {
-  constexpr size_t kRequestsMax = 256;  // and the rest of a transaction
+  constexpr size_t kRequestsMax = 256;  // a transaction is always taken to its end
   RequestParser parser;
   Arena arena;
   std::vector<Position> keys;
@@ -47,23 +47,25 @@ size_t add_shards_of_import(const Server& server, Bytes unread, ShardSet& needed
 
 }  // namespace
 
-// A master that refuses replicas may lack keys. A migration would make that the truth for its
-// slots.
+// A master that refuses replicas may lack keys. If it migrated its slots, that loss would become
+// permanent.
 bool ServerHost::leads(uint64_t role_epoch) const {
   return !stops_.load() && !server_.replication.is_replica.load() && !cluster_.refuses_replicas() &&
          server_.replication.role_epoch.load() == role_epoch;
 }
 
-// By the roster and the record of slots. Empty: there is neither, or one is of this node's group.
-std::string ServerHost::group_of_data() const {
+// Returns the replica set to which the stored roster and slot record belong. The result is empty if
+// neither exists, or if one of them belongs to this node's replica set.
+std::string ServerHost::replica_set_of_data() const {
   const GroupRecords& records = server_.group_records;
-  std::vector<std::string> groups;
+  std::vector<std::string> replica_sets;
   if (const std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName)))
-    groups.push_back(roster->group.text());
+    replica_sets.push_back(roster->replica_set.text());
   if (const auto slots = read_slot_record(records.get(SlotRecord::kRecordName)))
-    groups.push_back(slots->group.text());
-  const bool is_own = groups.empty() || std::ranges::count(groups, view()->myself().group_id) > 0;
-  return is_own ? std::string() : groups.front();
+    replica_sets.push_back(slots->replica_set.text());
+  const bool is_own =
+      replica_sets.empty() || std::ranges::count(replica_sets, view()->myself().group_id) > 0;
+  return is_own ? std::string() : replica_sets.front();
 }
 
 std::vector<MigrationRecord> ServerHost::all_records() const {
@@ -71,9 +73,9 @@ std::vector<MigrationRecord> ServerHost::all_records() const {
   for (const auto& [name, value] : server_.group_records.all(MigrationRecord::kPrefix)) {
     std::optional<MigrationRecord> record = read_migration_record(name, value);
     if (!record) continue;
-    record->group =
-        server_.group_records.get(std::string(MigrationRecord::kGroupPrefix) + record->name);
-    if (record->group.empty()) record->group = group_of_data();
+    record->replica_set =
+        server_.group_records.get(std::string(MigrationRecord::kReplicaSetPrefix) + record->name);
+    if (record->replica_set.empty()) record->replica_set = replica_set_of_data();
     found.push_back(std::move(*record));
   }
   return found;
@@ -82,7 +84,7 @@ std::vector<MigrationRecord> ServerHost::all_records() const {
 SlotRecord ServerHost::slot_record() const {
   std::optional<SlotRecord> record =
       read_slot_record(server_.group_records.get(SlotRecord::kRecordName));
-  const bool is_ours = record && record->group.bytes() == view()->myself().group_id;
+  const bool is_ours = record && record->replica_set.bytes() == view()->myself().group_id;
   return is_ours ? std::move(*record) : SlotRecord();
 }
 
@@ -98,8 +100,8 @@ bool ServerHost::write(uint64_t role_epoch, const Job& job) {
   return write_to(server_.shards.all(), role_epoch, job);
 }
 
-// The role changes and pauses begin while all shards are held, so any one shard keeps them off. A
-// tier demotes from all shards before each slice.
+// A role changes and a pause begins only while all shards are held, so holding any one shard
+// prevents both. With a tier the job holds all shards, because it demotes from all of them.
 bool ServerHost::write_slice(uint64_t role_epoch, const MigrationLink& link, const SliceJob& job) {
   Slice slice;
   ShardSet needed(server_.shards);
@@ -137,16 +139,16 @@ bool ServerHost::write_to(std::span<Shard* const> shards, uint64_t role_epoch, c
 
 bool ServerHost::store(const MigrationRecord& record) {
   GroupRecords& records = server_.group_records;
-  const std::string of_group = std::string(MigrationRecord::kGroupPrefix) + record.name;
-  if (!records.set(effects_, of_group, view()->myself().group_id)) return false;
+  const std::string of_replica_set = std::string(MigrationRecord::kReplicaSetPrefix) + record.name;
+  if (!records.set(effects_, of_replica_set, view()->myself().group_id)) return false;
   if (records.set(effects_, std::string(MigrationRecord::kPrefix) + record.name, value_of(record)))
     return true;
-  records.set(effects_, of_group, {});
+  records.set(effects_, of_replica_set, {});
   return false;
 }
 
 void ServerHost::erase(const MigrationRecord& record) {
-  for (const Bytes prefix : {MigrationRecord::kPrefix, MigrationRecord::kGroupPrefix})
+  for (const Bytes prefix : {MigrationRecord::kPrefix, MigrationRecord::kReplicaSetPrefix})
     server_.group_records.set(effects_, std::string(prefix) + record.name, {});
 }
 
@@ -176,7 +178,7 @@ bool ServerHost::drop_keys(const SlotSet& slots) {
 }
 
 void ServerHost::set_closed(const SlotSet& slots, bool closed) {
-  ASSERT(!closed || server_.shards.are_all_held());  // I31
+  ASSERT(!closed || server_.shards.are_all_held());  // no command runs while slots close (I31)
   for_each_slot(slots, [&](uint16_t slot) { closed_[slot].store(closed); });
   closings_.fetch_add(closed ? 1 : -1);
   server_.cluster.migrator->count_closed(closed);

@@ -32,7 +32,7 @@ NodeAddress address_of(const BusContext& bus, const BusMessage& message, Bytes s
   return address;
 }
 
-// nullptr: the node is in the table already, under its real id.
+// Gives a node in a handshake its real id. Returns nullptr if the table already has that id.
 Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
   if (bus.members.find_any(message.sender) != nullptr) {
     Node* known = bus.members.find(message.sender);
@@ -56,7 +56,8 @@ Node* identify_callee(BusContext& bus, Node& node, const BusMessage& message) {
   if (node.id.bytes() == message.sender) return &node;
   bus.warn("PONG contains mismatching sender ID: " + text_of(node.address) +
            " no longer belongs to node " + node.label());
-  if (!bus.is_failover_group()) node.address = {};  // Its successor there replaces it as a member.
+  // A member keeps its address, so that the master can tell whom the newcomer there replaces.
+  if (bus.rules.admits_by_gossip) node.address = {};
   node.set(node_flag::kNoAddress, true);
   close_link(bus, node.outbound);
   bus.changed();
@@ -64,7 +65,7 @@ Node* identify_callee(BusContext& bus, Node& node, const BusMessage& message) {
 }
 
 void learn_own_ip(BusContext& bus, const std::string& ip) {
-  if (bus.is_failover_group() || !bus.settings.announced_ip.empty() || ip.empty() ||
+  if (!bus.rules.admits_by_gossip || !bus.settings.announced_ip.empty() || ip.empty() ||
       !is_host_text(ip))
     return;
   bus.has_learned_ip = true;
@@ -85,7 +86,7 @@ Node* identify_caller(BusContext& bus, LinkId link, const BusMessage& message) {
   if (sender != nullptr) {
     if (ends.node == nullptr) adopt_link(bus, link, *sender);
     if (is_heartbeat(message.type)) move_node(bus, *sender, address);
-  } else if (is_meet && !bus.is_failover_group() && is_usable(address) &&
+  } else if (is_meet && bus.rules.admits_by_gossip && is_usable(address) &&
              begin_handshake(bus, address, false)) {
     take_gossip(bus, nullptr, message);
   }
@@ -117,7 +118,7 @@ void update_by_gossip(BusContext& bus, const Node& sender, Node& node, const Gos
   }
 }
 
-// Empty: the message has no such extension.
+// Returns the text of an extension, or an empty text if the message has no such extension.
 Bytes extension_text(const BusMessage& message, ExtensionType type) {
   for (const Extension& extension : message.extensions)
     if (extension.type == type) return before_zero(extension.data);
@@ -141,7 +142,7 @@ void take_ban(BusContext& bus, const Node& sender, Bytes data) {
 }  // namespace
 
 void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
-  if (bus.is_failover_group() || address == node.address || !is_usable(address)) return;
+  if (!bus.rules.admits_by_gossip || address == node.address || !is_usable(address)) return;
   bus.note("Node " + node.label() + " has the new address " + text_of(address));
   node.address = address;
   node.set(node_flag::kNoAddress, false);
@@ -175,9 +176,10 @@ void drop_old_handshakes(BusContext& bus) {
 void remove_node(BusContext& bus, Node& node) {
   close_link(bus, node.outbound);
   close_link(bus, node.inbound);
-  // With backups an open slot stays open, because the node's group has the keys that were sent.
+  // With backups an open slot stays open, because the node's replica set has the keys that were
+  // sent.
   for (const auto& other : bus.members.others()) {
-    if (bus.copy.is_ruled && other.get() != &node && other->head().group == node.group)
+    if (bus.copy.is_ruled && other.get() != &node && other->head().replica_set == node.replica_set)
       bus.slots.redirect_open_slots(node, other.get());
   }
   bus.slots.hand_over(node, nullptr);
@@ -202,7 +204,7 @@ void take_gossip(BusContext& bus, const Node* sender, const BusMessage& message)
   for (const Gossip& entry : message.gossip) {
     Node* node = bus.members.find(entry.id);
     if (node == nullptr) {
-      if (!bus.is_failover_group()) add_by_gossip(bus, entry);
+      if (bus.rules.admits_by_gossip) add_by_gossip(bus, entry);
     } else if (sender != nullptr && node != sender && node != &bus.myself()) {
       update_by_gossip(bus, *sender, *node, entry);
     }
@@ -217,19 +219,20 @@ void take_extensions(BusContext& bus, Node& sender, const BusMessage& message) {
   const Bytes hostname = extension_text(message, ExtensionType::kHostname);
   if (is_host_text(hostname)) update_text(bus, sender.hostname, hostname);
 
-  const Bytes group = extension_text(message, ExtensionType::kGroupId);
-  if (!is_node_id(group)) return;
-  if (sender.master == nullptr && sender.group.bytes() != group) bus.changed();
-  sender.group = NodeId(group);
+  const Bytes replica_set = extension_text(message, ExtensionType::kReplicaSetId);
+  if (!is_node_id(replica_set)) return;
+  if (sender.master == nullptr && sender.replica_set.bytes() != replica_set) bus.changed();
+  sender.replica_set = NodeId(replica_set);
   const Bytes name = extension_text(message, ExtensionType::kNodeName);
   if (is_name_text(name)) update_text(bus, sender.name, name);
   for (const Extension& extension : message.extensions)
     if (extension.type == ExtensionType::kForgotten) take_ban(bus, sender, extension.data);
 }
 
-// Redis 7.0 sets the flag only together with a hostname, and never sends a group's id.
+// Redis 7.0 sets the flag only together with a hostname, and never sends a replica set's id.
 bool sender_takes_extensions(const BusMessage& message) {
-  if (message.is_cobnut || !extension_text(message, ExtensionType::kGroupId).empty()) return true;
+  if (message.is_cobnut || !extension_text(message, ExtensionType::kReplicaSetId).empty())
+    return true;
   return (message.message_flags & message_flag::kExtensions) != 0 &&
          extension_text(message, ExtensionType::kHostname).empty();
 }
