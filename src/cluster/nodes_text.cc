@@ -105,11 +105,11 @@ bool read_address(Bytes text, NodeView* node) {
     Bytes value = cut(text, ",");
     const Bytes name = cut(value, "=");
     if (name == "tls-port" && !read_number(value, UINT16_MAX, &node->tls_port)) return false;
-    if (name == "shard-id") node->group_id = value;
+    if (name == "shard-id") node->replica_set_id = value;
     if (name == "nodename" && is_name_text(value)) node->name = value;
   }
   return is_host_text(node->ip) && is_host_text(node->hostname) &&
-         (node->group_id.empty() || is_node_id(node->group_id));
+         (node->replica_set_id.empty() || is_node_id(node->replica_set_id));
 }
 
 bool read_flags(Bytes text, NodeView* node) {
@@ -125,15 +125,16 @@ bool read_flags(Bytes text, NodeView* node) {
 
 // Parses "id of the replica set,promised epoch,trust".
 bool read_copy(Bytes text, SavedCopy* copy) {
-  copy->group_id = cut(text, ",");
-  return is_node_id(copy->group_id) && read_number(cut(text, ","), UINT64_MAX, &copy->promise) &&
+  copy->replica_set_id = cut(text, ",");
+  return is_node_id(copy->replica_set_id) &&
+         read_number(cut(text, ","), UINT64_MAX, &copy->promise) &&
          read_number(text, static_cast<uint64_t>(Trust::kAll), &copy->trust);
 }
 
 // Parses "id of the replica set,promised epoch,roster's epoch,roster's serial,has backups".
 bool read_witness(Bytes text, SavedWitness* witness) {
-  witness->group_id = cut(text, ",");
-  return is_node_id(witness->group_id) &&
+  witness->replica_set_id = cut(text, ",");
+  return is_node_id(witness->replica_set_id) &&
          read_number(cut(text, ","), UINT64_MAX, &witness->promise) &&
          read_number(cut(text, ","), UINT64_MAX, &witness->roster_epoch) &&
          read_number(cut(text, ","), UINT64_MAX, &witness->roster_serial) &&
@@ -146,11 +147,12 @@ std::string backup_variables(const ClusterView& view) {
     return text;
   };
   std::string text;
-  if (!view.copy.group_id.empty())
-    text = " copy " + value(view.copy.group_id, {view.copy.promise, view.copy.trust});
+  if (!view.copy.replica_set_id.empty())
+    text = " copy " + value(view.copy.replica_set_id, {view.copy.promise, view.copy.trust});
   for (const SavedWitness& each : view.witnessed) {
-    text += " witness " + value(each.group_id, {each.promise, each.roster_epoch, each.roster_serial,
-                                                uint64_t{each.has_backups}});
+    text +=
+        " witness " + value(each.replica_set_id, {each.promise, each.roster_epoch,
+                                                  each.roster_serial, uint64_t{each.has_backups}});
   }
   return text;
 }
@@ -280,7 +282,7 @@ std::string write_nodes_conf(const ClusterView& view) {
     if (node.has(node_flag::kHandshake)) continue;
     std::string extras = "," + node.hostname + ",tls-port=" + to_text(node.tls_port);
     if (!node.name.empty()) extras += ",nodename=" + node.name;
-    if (!node.group_id.empty()) extras += ",shard-id=" + node.group_id;
+    if (!node.replica_set_id.empty()) extras += ",shard-id=" + node.replica_set_id;
     text += line_of(view, node, node.port, extras) + "\n";
   }
   return text + "vars currentEpoch " + std::to_string(view.current_epoch) + " lastVoteEpoch " +

@@ -334,7 +334,7 @@ std::vector<const CommandSpec*> writing_rows() {
       if (spec.name == "migrate") continue;    // it needs another server, and is recorded as DEL
       if (spec.name == "cluster") continue;    // FLUSHSLOT needs a cluster, and is recorded as DELs
       if (spec.name == "map.clear") continue;  // it needs a loop, and runs one DEL for each key
-      if (spec.group == "search") continue;    // it is recorded as a group record, and as DELs
+      if (spec.group == "search") continue;  // it is recorded as a replica set record, and as DELs
       if (spec.run != nullptr && (spec.flags & kWrite)) rows.push_back(&spec);
       for (const CommandSpec& sub : spec.subcommands) {
         if (sub.flags & kWrite) rows.push_back(&sub);

@@ -276,7 +276,7 @@ Result<std::string> Replay::run_request(std::span<const Bytes> argv, int db, Eff
   ASSERT_EQ(shards_.size(), server_.shards.size());
   if (SideData* const kind = server_.side_data.of_command(argv[0])) {
     RETURN_IF_ERROR(kind->apply(argv, effects));
-    if (kind == &server_.group_records) server_.search->follow();
+    if (kind == &server_.replica_set_records) server_.search->follow();
     return std::string();
   }
   const CommandSpec* const spec = replayed_row(argv);

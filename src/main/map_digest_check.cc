@@ -9,7 +9,7 @@ namespace cobnut {
 void MapDigestCheck::tick() {
   const std::string digest = server_.maps.digest();
   const ReplicationState& replication = server_.replication;
-  if (digest == server_.group_records.get(Maps::kDigestRecord)) {
+  if (digest == server_.replica_set_records.get(Maps::kDigestRecord)) {
     has_warned_ = false;
   } else if (!replication.is_replica.load()) {
     publish(digest);
@@ -26,7 +26,7 @@ void MapDigestCheck::publish(const std::string& digest) {
   try_with_shard(server_, 0, [&](Effects* effects) {  // I20
     const int64_t now_ms = monotonic_clock_ms();
     if (server_.leads(now_ms) && !server_.pauses_writes(now_ms))
-      server_.group_records.set(effects, Maps::kDigestRecord, digest);
+      server_.replica_set_records.set(effects, Maps::kDigestRecord, digest);
   });
 }
 

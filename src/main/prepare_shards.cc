@@ -29,7 +29,7 @@ void take_seed_of_log(const Options& options) {
   if (seed) set_hash_seed(*seed);
 }
 
-// The group records are there from the beginning. The other kinds live in higher layers.
+// The replica set records are there from the beginning. The other kinds live in higher layers.
 void add_side_data(Server& server) {
   server.side_data.add(std::make_unique<OutboxData>(server));
   server.side_data.add(std::make_unique<LibraryData>());

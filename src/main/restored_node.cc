@@ -35,9 +35,11 @@ Status prepare_restored_node(const Options& options, const std::string& dir,
   Result<ClusterView> view = view_of_restored_master(restored);
   if (!view.ok()) return Error{"cannot use the archive's shard: " + view.error()};
   if (!saved || saved->nodes.size() == 1) return file.save(*view);
-  if (saved->myself().group_id == restored.shard || saved->myself().slots == view->myself().slots)
+  if (saved->myself().replica_set_id == restored.shard ||
+      saved->myself().slots == view->myself().slots)
     return Ok{};
-  return Error{options.cluster_config_file + " belongs to the shard " + saved->myself().group_id +
+  return Error{options.cluster_config_file + " belongs to the shard " +
+               saved->myself().replica_set_id +
                ", which has other slots: give that id to --shard, or move the file away"};
 }
 

@@ -109,11 +109,11 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   for (Shard* shard : effects.shards()) shard->log_needs = after;
 }
 
-uint64_t ChangeFeed::write_group_record(Bytes name, Bytes value) {
+uint64_t ChangeFeed::write_replica_set_record(Bytes name, Bytes value) {
   ASSERT(server_.shards.are_all_held());  // S6
   ASSERT(!stream_.readers().empty());     // E1
-  if (!server_.group_records.set(nullptr, name, value)) return appended();
-  const Bytes argv[] = {GroupRecords::kCommand, name, value};
+  if (!server_.replica_set_records.set(nullptr, name, value)) return appended();
+  const Bytes argv[] = {ReplicaSetRecords::kCommand, name, value};
   std::string record;
   append_record(record, {.key_index = 0, .argv = argv});
   const uint64_t position = stream_.append(record, wall_clock_ms(), 0);

@@ -48,9 +48,9 @@ class ChangeFeed final : private ChangeListener {
   // Resumes the commands that only this reader has paused. An unknown reader is ignored.
   void remove_reader(StreamReader& reader);
 
-  // Sets a group record, in a frame of its own. Returns the position after that. REQUIRES: all
-  // shards are held, and the stream has a reader.
-  uint64_t write_group_record(Bytes name, Bytes value);
+  // Sets a replica set record, in a frame of its own. Returns the position after that. REQUIRES:
+  // all shards are held, and the stream has a reader.
+  uint64_t write_replica_set_record(Bytes name, Bytes value);
   // Appends records that replicas skip. They count as a change, so they invalidate the checkpoint
   // before them. REQUIRES: the same.
   void write_for_log(Bytes records, uint16_t format);

@@ -11,7 +11,7 @@ OutboxData::OutboxData(Server& server)
     : SideData({.name = "outbox",
                 .command = kOutboxCommand,
                 .has_keys = true,
-                .belongs_to_group = true,
+                .belongs_to_replica_set = true,
                 .log_format = aof::kOutboxFormat}),
       server_(server) {}
 

@@ -43,8 +43,8 @@ class BackupHooks {
  public:
   virtual ~BackupHooks() = default;
 
-  // Returns whether the gate controls replication, as it does in a group with backups. If it does
-  // not, ten updates a second are enough.
+  // Returns whether the gate controls replication, as it does in a replica set with backups. If it
+  // does not, ten updates a second are enough.
   virtual bool is_ruled() const = 0;
   // Begins an update, which reports this node's offset to the cluster code. Returns the number of
   // the current gate, which the caller passes to end_update().

@@ -77,10 +77,10 @@ class Replicator final : public Replication,
   void update_soon();
   // Reports that the master has answered a ping on the cluster bus. Any thread may call it.
   void master_answered(MasterAnswer answer);
-  // Appends a group record (server_state/group_records.h) to the change feed, and returns the
-  // position after it. From then on changes are recorded even without replicas.
+  // Appends a replica set record (server_state/replica_set_records.h) to the change feed, and
+  // returns the position after it. From then on changes are recorded even without replicas.
   // REQUIRES: all shards are held.
-  uint64_t write_group_record(Bytes name, Bytes value);
+  uint64_t write_replica_set_record(Bytes name, Bytes value);
   // Calls `then` on the replication thread with the offset after the last change, once the reply to
   // that change no longer waits for backups. Use it while writes are paused. A later call replaces
   // a pending one. Any thread may call it.

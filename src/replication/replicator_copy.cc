@@ -9,9 +9,9 @@
 
 namespace cobnut::replication {
 
-uint64_t Replicator::write_group_record(Bytes name, Bytes value) {
+uint64_t Replicator::write_replica_set_record(Bytes name, Bytes value) {
   sender_.keep_on();
-  return feed_.write_group_record(name, value);
+  return feed_.write_replica_set_record(name, value);
 }
 
 // Each turn calls update_copy(), so the message only has to wake the thread.

@@ -14,7 +14,7 @@
 namespace cobnut::search_service {
 namespace {
 
-constexpr Bytes kRecordPrefix = GroupRecords::kIndexPrefix;
+constexpr Bytes kRecordPrefix = ReplicaSetRecords::kIndexPrefix;
 constexpr char kTooManyIndexes[] = "ERR there can be at most 1000 indexes";
 
 std::string record_name(Bytes index) { return std::string(kRecordPrefix).append(index); }
@@ -66,9 +66,11 @@ const std::string* Aliases::find(Bytes alias) const {
 
 void IndexCatalog::refresh(Effects* effects) {
   effects_ = effects;
-  const uint64_t changes = server_.group_records.changes();  // first: the records are no older
+  const uint64_t changes =
+      server_.replica_set_records.changes();  // first: the records are no older
   if (std::exchange(record_changes_, changes) == changes) return;
-  GroupRecords::All before = std::exchange(records_, server_.group_records.all(kRecordPrefix));
+  ReplicaSetRecords::All before =
+      std::exchange(records_, server_.replica_set_records.all(kRecordPrefix));
   for (const auto& [record, text] : records_) {
     const auto old = before.extract(record);
     if (old.empty() || old.mapped() != text)
@@ -160,7 +162,7 @@ void IndexCatalog::erase(const std::string& name) {
 // An empty text removes the record. False: there are too many records.
 bool IndexCatalog::write(const std::string& name, const std::string& text) {
   const std::string record = record_name(name);
-  if (!server_.group_records.set(effects_, record, text)) return false;
+  if (!server_.replica_set_records.set(effects_, record, text)) return false;
   record_changes_++;
   records_.erase(record);
   if (!text.empty()) records_.emplace(record, text);

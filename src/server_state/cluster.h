@@ -72,7 +72,7 @@ class Cluster {
   // REQUIRES: the caller holds all shards, and `effects` records their changes.
   virtual Answer carry_out(AdminRequest request, Effects* effects) = 0;
 
-  // A message for the subscribers of all other nodes, or of those in this node's group.
+  // A message for the subscribers of all other nodes, or of those in this node's replica set.
   virtual void publish(bool is_sharded, Bytes channel, Bytes message) = 0;
 
   // -- DEBUG

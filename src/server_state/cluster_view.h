@@ -42,9 +42,9 @@ inline uint16_t client_port(uint16_t plain_port, uint16_t tls_port, bool tls) {
 
 struct NodeView {
   std::string id;
-  std::string master_id;  // empty: it is a master, or its master is not known
-  std::string group_id;   // Redis calls it the shard id
-  std::string ip;         // empty: not known
+  std::string master_id;       // empty: it is a master, or its master is not known
+  std::string replica_set_id;  // Redis calls it the shard id
+  std::string ip;              // empty: not known
   std::string hostname, name;
   uint16_t port = 0, bus_port = 0, tls_port = 0;  // 0: it has none of this kind
   uint16_t flags = 0;
@@ -76,12 +76,12 @@ using BusMessageCounts = std::array<uint64_t, kBusMessageNames.size()>;
 
 // What nodes.conf keeps for backups.
 struct SavedCopy {
-  std::string group_id;  // empty: this node is no copy in a group with backups
+  std::string replica_set_id;  // empty: this node is no copy in a replica set with backups
   uint64_t promise = 0;
   uint8_t trust = 0;  // how far the next start may trust the data
 };
 struct SavedWitness {
-  std::string group_id;
+  std::string replica_set_id;
   uint64_t promise = 0, roster_epoch = 0, roster_serial = 0;
   bool has_backups = false;
 };
@@ -159,8 +159,8 @@ struct SetSlot {
 // A step of an atomic slot migration. cluster/ownership/slot_changes.h explains them.
 struct MigrateSlots {
   enum class Step : uint8_t { kGive, kTake, kSettle } step;
-  std::vector<SlotRange> ranges;  // REQUIRES: as in AddSlots
-  std::string source_group;       // only for kTake; empty: the source will not ask again
+  std::vector<SlotRange> ranges;   // REQUIRES: as in AddSlots
+  std::string source_replica_set;  // only for kTake; empty: the source will not ask again
 };
 struct BumpEpoch {};
 struct SetConfigEpoch {

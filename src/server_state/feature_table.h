@@ -160,7 +160,7 @@ FeatureSet features_of(const rdb::Loaded& loaded);
 // Returns the feature that added the type of the value in a DUMP payload, or 0. It reads only the
 // first bytes, and the payload may be malformed.
 FeatureSet feature_of_payload(Bytes payload);
-// Returns the features that the group record of a search index uses. It may be malformed.
+// Returns the features that the replica set record of a search index uses. It may be malformed.
 FeatureSet features_of_index(Bytes record);
 
 }  // namespace cobnut

@@ -292,7 +292,7 @@ std::string Maps::digest() const {
 
 bool Maps::differ_from_master() const {
   return server_.replication.is_replica.load() &&
-         digest() != server_.group_records.get(kDigestRecord);
+         digest() != server_.replica_set_records.get(kDigestRecord);
 }
 
 void Maps::reset_stats() {

@@ -3,8 +3,8 @@
 // A map keeps its number for as long as it exists. The number of a deleted map is free again when
 // every shard has taken it out of its entries (M1 of keyspace/maps/shard_maps.h).
 //
-// A master publishes a digest of its definitions as a group record. So a replica can tell that a
-// failover would change how keys behave.
+// A master publishes a digest of its definitions as a replica set record. So a replica can tell
+// that a failover would change how keys behave.
 #pragma once
 
 #include <array>

@@ -20,7 +20,7 @@ class SearchIndexes {
   virtual ~SearchIndexes() = default;
 
   // -- REQUIRES: all shards are held
-  virtual void follow() {}  // It creates and drops indexes to match the group records (X1).
+  virtual void follow() {}  // It creates and drops indexes to match the replica set records (X1).
   // Database 0 was flushed. Redis sends its replicas no drops after a flush, while Cobnut does.
   enum class Flusher : uint8_t { kClient, kMaster };
   virtual void note_flush(Flusher, Effects*) {}

@@ -37,11 +37,11 @@
 #include "server_state/cluster_state.h"
 #include "server_state/compression.h"
 #include "server_state/feature_use.h"
-#include "server_state/group_records.h"
 #include "server_state/hot_keys/state.h"
 #include "server_state/lifecycle.h"
 #include "server_state/maps.h"
 #include "server_state/memory_curves.h"
+#include "server_state/replica_set_records.h"
 #include "server_state/replication.h"
 #include "server_state/saver.h"
 #include "server_state/search_indexes.h"
@@ -180,7 +180,8 @@ struct Server {
   alignas(64) FeatureUse features{kFeatures, replication.is_replica};
   BackupState backups{aof};
   SideDataList side_data;
-  GroupRecords& group_records = side_data.add(std::make_unique<GroupRecords>(features));
+  ReplicaSetRecords& replica_set_records =
+      side_data.add(std::make_unique<ReplicaSetRecords>(features));
   Lifecycle lifecycle;
   CurrentTls tls;
   // Begins a shutdown, and returns at once. `done` is called once, on any thread. It gets false if

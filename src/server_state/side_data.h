@@ -1,5 +1,5 @@
 // Side data are persisted and replicated with the keys, but are no keys: the libraries of
-// functions, the group records and the outbox. Each kind implements SideData and is added to
+// functions, the replica set records and the outbox. Each kind implements SideData and is added to
 // Server::side_data. The log, dump.rdb, replication and the cluster know only that list.
 //
 //   D1  Each change of a kind is a command record (command_api/changes/record.h) in the stream of
@@ -45,7 +45,7 @@ class SideData {
     // commands of Redis, which a replay runs as such.
     Bytes command = {};
     bool has_keys = false;  // Its records have keys, so each shard has a part of it.
-    bool belongs_to_group = false;
+    bool belongs_to_replica_set = false;
     uint16_t log_format = 1;  // Older formats lack its records (persist/aof/files/log_format.h).
   };
   static constexpr size_t kSliceBytes = 32 << 10;

@@ -196,9 +196,10 @@ MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   const bool is_node = server_.cluster.has_bus();
   // A failover group has the name of a single server. So it also fences the server that it has
   // replaced, and the group from before FAILOVER TAKEOVER.
-  fence_name_ = store.name + " " +
-                (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().group_id
-                                               : store.source.writer);
+  fence_name_ =
+      store.name + " " +
+      (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().replica_set_id
+                                     : store.source.writer);
   if (link_.has_lost_name()) link_.forget_name();
   if (!forces_next_fence_ && link_.knows_claims())
     return link_.claim(fence_name_, context_.tenure.owner(), claim);

@@ -93,7 +93,7 @@ void Clients::take_reply(size_t machine, const Request& request, Value shown) {
 // ---- the operator
 
 std::string replica_set_of(Network& network, size_t machine) {
-  return network.cached_view(machine)->myself().group_id;
+  return network.cached_view(machine)->myself().replica_set_id;
 }
 
 std::optional<size_t> master_of(Network& network, const std::string& replica_set) {

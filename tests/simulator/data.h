@@ -34,14 +34,14 @@ struct SimulatedEntry {
 };
 using SimulatedOutbox = std::map<size_t, SimulatedEntry>;  // by key
 
-// The group records other than the roster.
+// The replica set records other than the roster.
 struct SimulatedRecords {
   std::string tokens;
   std::shared_ptr<const SlotRecord> slots;
   std::map<std::string, MigrationRecord> migrations;
 };
 
-// A write or a group record, with what the data hold after it.
+// A write or a replica set record, with what the data hold after it.
 struct Change {
   uint64_t number = 0;  // no other has it, so it also stands for all changes before it
   int64_t written_ms = 0;

@@ -240,7 +240,7 @@ std::vector<MigrationRecord> SimulatedMigrator::all_records() const {
 
 SlotRecord SimulatedMigrator::slot_record() const {
   const SlotRecord* const record = copy().newest().records->slots.get();
-  return record != nullptr && record->replica_set.bytes() == view()->myself().group_id
+  return record != nullptr && record->replica_set.bytes() == view()->myself().replica_set_id
              ? *record
              : SlotRecord();
 }
@@ -262,7 +262,8 @@ bool SimulatedMigrator::write(uint64_t role_epoch, const Job& job) {
 bool SimulatedMigrator::store(const MigrationRecord& record) {
   network_.say(machine_, "Move " + record.name.substr(0, 6) + ": " + value_of(record));
   MigrationRecord own = record;
-  own.replica_set = self().settings.keeps(Safeguard::kOwnRecords) ? view()->myself().group_id : "";
+  own.replica_set =
+      self().settings.keeps(Safeguard::kOwnRecords) ? view()->myself().replica_set_id : "";
   copy().change_records([&](SimulatedRecords& all) { all.migrations[record.name] = own; });
   return true;
 }

@@ -139,7 +139,7 @@ void Network::start(size_t machine) {
       std::make_unique<BusState>(self.settings, random_(), saved ? &*saved : nullptr);
   const NodeView myself = view(machine).myself();
   if (std::exchange(self.id, myself.id) != myself.id) self.voted_epoch = 0;
-  const bool is_ruled = saved && !saved->copy.group_id.empty();
+  const bool is_ruled = saved && !saved->copy.replica_set_id.empty();
   if (self.settings.failover.peers.empty()) return end_load(machine, is_ruled);
   self.process.is_loading = self.process.serve.refuses_replicas = true;
   step(machine, input::Load{});
@@ -262,7 +262,7 @@ void Network::note_outcome(size_t machine, const Input& input, const Actions& ac
       (is_member && received->message->type != MessageType::kVote))
     return;
   const uint64_t group =
-      is_member ? std::hash<std::string>()(cached_view(machine)->myself().group_id) : 0;
+      is_member ? std::hash<std::string>()(cached_view(machine)->myself().replica_set_id) : 0;
   CHECK_MESSAGE(winners.emplace(group + received->message->current_epoch, machine).second,
                 "an epoch has two winners");
 }

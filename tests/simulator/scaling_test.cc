@@ -142,7 +142,8 @@ class SeededCluster : public Network {
       REQUIRE(administer(move.source,
                          MigrateSlots{MigrateSlots::Step::kGive, slot_export->ranges}) == "OK");
       REQUIRE(administer(move.target, MigrateSlots{MigrateSlots::Step::kTake, slot_export->ranges,
-                                                   view(move.source).myself().group_id}) == "OK");
+                                                   view(move.source).myself().replica_set_id}) ==
+              "OK");
       for (const SlotRange& range : slot_export->ranges)
         moved_slots += range.last - range.first + 1;
     }

@@ -53,8 +53,8 @@ void SimulatedWriter::step() {
   if (role_.has_fenced || !keeps(Safeguard::kFenceFirst)) drop_unanswered();
   if (network_.now_ms() < role_.retries_ms) return;
   if (session_ == nullptr) {
-    session_ =
-        network_.database->connect(machine_, network_.cached_view(machine_)->myself().group_id);
+    session_ = network_.database->connect(machine_,
+                                          network_.cached_view(machine_)->myself().replica_set_id);
     return ask(role_.forces ? Verb::kFence : Verb::kClaim);
   }
   if (role_.batch.empty()) collect();

@@ -36,7 +36,8 @@ set(WARM
     "persist/snapshot/(aof_|dump_saver|staged_dump)"
     "persist/aof/compactor/(compactor|file_choice|kept_files|log_verify|unlogged_maps)"
     "persist/aof/(files/(log_files|off_mark)|aof_manager|writer/log_writer_)"
-    "server_state/(cluster_cursor|compression|group_records|maps|memory_curves|side_data|slot_migrations|stores|users)"
+    "server_state/(cluster_cursor|compression|maps|memory_curves|replica_set_records|side_data|slot_migrations)"
+    "server_state/(stores|users)"
     "replication/(failover_command|listed_peer|master/replica|replicator)"
     "replication/replica/(incoming_snapshot|master_link|snapshot_loader)"
     "store/")

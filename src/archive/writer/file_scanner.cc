@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/yield.h"
 #include "command_api/changes/record_head.h"
-#include "server_state/group_records.h"
+#include "server_state/replica_set_records.h"
 
 namespace cobnut::archive {
 namespace {
@@ -18,8 +18,8 @@ constexpr uint64_t kReadStepBytes = 128 << 10;   // A step is scanned while the 
 constexpr uint64_t kKeylessBytesMax = 64 << 10;  // No flush or group's roster is longer.
 
 bool is_about_group(const Record& command) {
-  return command.argv[0] == GroupRecords::kCommand && command.argv.size() > 1 &&
-         !command.argv[1].starts_with(GroupRecords::kIndexPrefix);
+  return command.argv[0] == ReplicaSetRecords::kCommand && command.argv.size() > 1 &&
+         !command.argv[1].starts_with(ReplicaSetRecords::kIndexPrefix);
 }
 
 void note_if_flush(const Record& command, Flush flush, std::vector<Flush>& flushes) {

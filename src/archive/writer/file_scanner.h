@@ -15,7 +15,7 @@ namespace cobnut::archive {
 class FileScanner {
  public:
   // Sums up the frames that a scan has read. A compaction's copies do not count as changes. Neither
-  // do checkpoints, nor group records other than those of search indexes.
+  // do checkpoints, nor replica set records other than those of search indexes.
   struct Frames {
     uint64_t end = 0;        // The last frame ends at this offset.
     int64_t changed_ms = 0;  // The latest change has this Unix time. It is 0 without a change.

@@ -15,7 +15,8 @@ constexpr Bytes kLineageRecord = "archive-history";
 constexpr size_t kAncestorsMax = 64;
 
 std::string shard_of(const Server& server) {
-  return server.cluster.shows_slots() ? server.cluster.cluster->view()->myself().group_id : "";
+  return server.cluster.shows_slots() ? server.cluster.cluster->view()->myself().replica_set_id
+                                      : "";
 }
 
 std::string slots_of(const Server& server) {
@@ -32,8 +33,8 @@ std::string slots_of(const Server& server) {
 // Returns the histories that the server's data have passed through, the newest first. A list that
 // is too long keeps the newest ones and the very first.
 std::vector<std::string> ancestors_in_data(Server& server) {
-  std::vector<std::string> names =
-      split_quoted(server.group_records.get(kLineageRecord)).value_or(std::vector<std::string>());
+  std::vector<std::string> names = split_quoted(server.replica_set_records.get(kLineageRecord))
+                                       .value_or(std::vector<std::string>());
   std::erase_if(names, [](const std::string& each) { return !is_history_name(each); });
   if (names.size() > kAncestorsMax) names.erase(names.begin() + kAncestorsMax - 1, names.end() - 1);
   return names;
@@ -85,7 +86,7 @@ void LiveHistory::begin(aof::ChangeFeed& feed) {
   std::vector<std::string> names = ancestors_in_data(server_);
   std::string lineage = name_;
   for (const std::string& each : names) lineage += " " + each;
-  feed.write_group_record(kLineageRecord, lineage);
+  feed.write_replica_set_record(kLineageRecord, lineage);
   const MutexLock lock(mutex_);
   ancestors_ = std::move(names);
   is_named_in_data_ = true;

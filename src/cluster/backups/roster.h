@@ -43,7 +43,7 @@ struct RosterVersion {
 };
 
 struct Roster {
-  // The roster is the group record with this name (server_state/group_records.h).
+  // The roster is the replica set record with this name (server_state/replica_set_records.h).
   static constexpr Bytes kRecordName = "roster";
   static constexpr size_t kListsMax = 64;
 

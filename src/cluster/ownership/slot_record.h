@@ -1,6 +1,6 @@
 // A SlotRecord remembers the last change of owner for the slots of a replica set. It is stored with
-// the data under the name "slots" (server_state/group_records.h), so a new or restarted master has
-// it. README.md has the rules that rely on it. It is plain data.
+// the data under the name "slots" (server_state/replica_set_records.h), so a new or restarted
+// master has it. README.md has the rules that rely on it. It is plain data.
 //
 // Its text is "replica-set-id term gained-ms", followed by a word for each set that is not empty:
 //

@@ -75,7 +75,7 @@ BusThread::BusThread(Server& server, replication::Replicator& replicator, const 
       bus_port_(bus_port_of(options)),
       state_(settings_of(options, bus_port_), saved),
       local_(server),
-      copy_(server, replicator, saved != nullptr && !saved->copy.group_id.empty()),
+      copy_(server, replicator, saved != nullptr && !saved->copy.replica_set_id.empty()),
       slot_migrator_(
           server, *this,
           [this](AdminRequest request, Effects* effects) {
@@ -161,7 +161,7 @@ void BusThread::stop(bool is_stored) {
   if (thread_.joinable()) {
     post_call([this] { ends_ = true; });
     thread_.join();
-    if (is_stored && !state_.view()->copy.group_id.empty()) {
+    if (is_stored && !state_.view()->copy.replica_set_id.empty()) {
       state_.step(input::End{});
       const Status saved = file_->save(*state_.newest_view());
       if (!saved.ok()) log::warning("cluster", "%s", saved.error().c_str());

@@ -44,7 +44,7 @@ Trust LocalCopy::trust_to_keep() const {
 // Parses the stored roster, tokens and slot record if they have changed. Returns whether there is a
 // roster.
 bool LocalCopy::read_records() {
-  const GroupRecords& records = server_.group_records;
+  const ReplicaSetRecords& records = server_.replica_set_records;
   if (const uint64_t changes = records.changes();
       std::exchange(records_read_, changes) != changes) {
     std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName));
@@ -102,10 +102,11 @@ void LocalCopy::write_slots(const action::WriteSlots& action, std::optional<Effe
   const SlotRecord& record = *action.record;
   const std::string text = record.is_empty() ? "" : write_slot_record(record);
   if (effects) {
-    server_.group_records.set(*effects, SlotRecord::kRecordName, text);
+    server_.replica_set_records.set(*effects, SlotRecord::kRecordName, text);
     return;
   }
-  const StreamPosition position = replicator_.write_group_record(SlotRecord::kRecordName, text);
+  const StreamPosition position =
+      replicator_.write_replica_set_record(SlotRecord::kRecordName, text);
   for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(position);
   if (server_.aof.on.load()) server_.aof.log->sync_soon();
 }
@@ -123,8 +124,8 @@ void LocalCopy::write_roster(const action::WriteRoster& action) {
     give_up_replies();
     tell_loops();
   }
-  const StreamPosition position =
-      replicator_.write_group_record(Roster::kRecordName, cluster::write_roster(*action.roster));
+  const StreamPosition position = replicator_.write_replica_set_record(
+      Roster::kRecordName, cluster::write_roster(*action.roster));
   if (server_.aof.on.load()) server_.aof.log->sync_soon();
   if (action.is_first) {
     for (Shard* shard : server_.shards) shard->log_needs = AwaitedPositions::both(position);
@@ -146,7 +147,7 @@ void LocalCopy::write_tokens() {
     if (!term_ || gate_.epoch != term_->roster->version.epoch) return;
     for (const auto& [id, peer] : peers_) tokens += peer.token;
   }
-  replicator_.write_group_record(kTokensRecord, tokens);
+  replicator_.write_replica_set_record(kTokensRecord, tokens);
 }
 
 // ---- the bus thread
@@ -181,7 +182,7 @@ void LocalCopy::close_gate() {
 CopyInfo LocalCopy::info(int64_t now_ms) {
   const AppendOnlyLogState& aof = server_.aof;
   const MutexLock lock(mutex_);
-  const uint64_t loads = server_.group_records.clears();  // first: the records are no older
+  const uint64_t loads = server_.replica_set_records.clears();  // first: the records are no older
   read_records();
   CopyInfo info = {
       .roster = term_ ? term_->roster : roster_,

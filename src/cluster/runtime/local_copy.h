@@ -132,7 +132,7 @@ class LocalCopy final : public replication::BackupHooks {
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
   int64_t node_timeout_ms_ GUARDED_BY(mutex_) = 0;
 
-  // These cache the records that are stored with the data (server_state/group_records.h).
+  // These cache the records that are stored with the data (server_state/replica_set_records.h).
   uint64_t records_read_ GUARDED_BY(mutex_) = UINT64_MAX;
   std::shared_ptr<const Roster> roster_ GUARDED_BY(mutex_);
   std::string tokens_ GUARDED_BY(mutex_);

@@ -54,7 +54,7 @@ bool has_unsent_keys(const Server& server) {
 }
 
 bool has_migration_record(const Server& server, uint32_t slot) {
-  return std::ranges::any_of(server.group_records.all(MigrationRecord::kPrefix),
+  return std::ranges::any_of(server.replica_set_records.all(MigrationRecord::kPrefix),
                              [&](const auto& named) {
                                const std::optional<MigrationRecord> record =
                                    read_migration_record(named.first, named.second);

@@ -13,7 +13,7 @@ namespace {
 bool has_replica_set_data(const Server& server) {
   const auto has_keys = [](const Shard* shard) { return shard->keyspace.stats().keys.get() > 0; };
   const auto has_some = [](const auto& kind) {
-    return kind->traits.belongs_to_group && !kind->empty();
+    return kind->traits.belongs_to_replica_set && !kind->empty();
   };
   return std::ranges::any_of(server.shards, has_keys) ||
          std::ranges::any_of(server.side_data, has_some);
@@ -37,7 +37,7 @@ void drop_replica_set_data(Server& server, Effects* outer) {
   ShardGuard guard(server, server.shards.all(), {.keeps_time = true});
   drop_all_keys(server, guard.effects());
   for (const std::unique_ptr<SideData>& kind : server.side_data) {
-    if (kind->traits.belongs_to_group) kind->clear(guard.effects());
+    if (kind->traits.belongs_to_replica_set) kind->clear(guard.effects());
   }
   guard.finish();
   server.search->follow();

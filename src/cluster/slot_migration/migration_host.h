@@ -134,7 +134,7 @@ class MigrationHost {
   // Returns whether the record belongs to this node's replica set. A node's data can outlast its
   // membership, and the records of another replica set are ignored.
   bool is_own(const MigrationRecord& record) const {
-    return record.replica_set.empty() || record.replica_set == view()->myself().group_id;
+    return record.replica_set.empty() || record.replica_set == view()->myself().replica_set_id;
   }
   std::vector<MigrationRecord> records() const {
     std::vector<MigrationRecord> own = all_records();

@@ -59,7 +59,7 @@ Status check_resumed(const ClusterView& view, const std::vector<SlotRange>& rang
                      const NodeView& source) {
   const SlotSet claimed = slots_where(slots_in(ranges) & ~view.unclaimed, [&](uint16_t slot) {
     const NodeView* const owner = view.owner_of(slot);
-    return owner != nullptr && owner->group_id != source.group_id;
+    return owner != nullptr && owner->replica_set_id != source.replica_set_id;
   });
   if (claimed.any()) return Error{"Target node does not agree about current slot ownership"};
   return Ok{};
@@ -230,7 +230,7 @@ void MigrationManager::check_foreign_records() {
     const auto settle = [&] { stays ? static_cast<void>(host.store(record)) : host.erase(record); };
     if (!host.write(role_epoch, settle)) return;
   }
-  led_ = {role_epoch, view->myself().group_id};
+  led_ = {role_epoch, view->myself().replica_set_id};
 }
 
 // Resumes or cleans up the recorded migrations that are not running. This is how a new or restarted

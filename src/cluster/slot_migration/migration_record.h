@@ -1,6 +1,6 @@
 // A MigrationRecord is what a replica set remembers of a slot migration. It is stored with the data
-// under the name "move:<name>" (server_state/group_records.h), so a new or restarted master has it.
-// Its value is a line such as
+// under the name "move:<name>" (server_state/replica_set_records.h), so a new or restarted master
+// has it. Its value is a line such as
 //
 //   given <id of the other master> <id of its replica set> 0-99 200-200
 //

@@ -57,24 +57,24 @@ bool ServerHost::leads(uint64_t role_epoch) const {
 // Returns the replica set to which the stored roster and slot record belong. The result is empty if
 // neither exists, or if one of them belongs to this node's replica set.
 std::string ServerHost::replica_set_of_data() const {
-  const GroupRecords& records = server_.group_records;
+  const ReplicaSetRecords& records = server_.replica_set_records;
   std::vector<std::string> replica_sets;
   if (const std::optional<Roster> roster = read_roster(records.get(Roster::kRecordName)))
     replica_sets.push_back(roster->replica_set.text());
   if (const auto slots = read_slot_record(records.get(SlotRecord::kRecordName)))
     replica_sets.push_back(slots->replica_set.text());
   const bool is_own =
-      replica_sets.empty() || std::ranges::count(replica_sets, view()->myself().group_id) > 0;
+      replica_sets.empty() || std::ranges::count(replica_sets, view()->myself().replica_set_id) > 0;
   return is_own ? std::string() : replica_sets.front();
 }
 
 std::vector<MigrationRecord> ServerHost::all_records() const {
   std::vector<MigrationRecord> found;
-  for (const auto& [name, value] : server_.group_records.all(MigrationRecord::kPrefix)) {
+  for (const auto& [name, value] : server_.replica_set_records.all(MigrationRecord::kPrefix)) {
     std::optional<MigrationRecord> record = read_migration_record(name, value);
     if (!record) continue;
-    record->replica_set =
-        server_.group_records.get(std::string(MigrationRecord::kReplicaSetPrefix) + record->name);
+    record->replica_set = server_.replica_set_records.get(
+        std::string(MigrationRecord::kReplicaSetPrefix) + record->name);
     if (record->replica_set.empty()) record->replica_set = replica_set_of_data();
     found.push_back(std::move(*record));
   }
@@ -83,8 +83,8 @@ std::vector<MigrationRecord> ServerHost::all_records() const {
 
 SlotRecord ServerHost::slot_record() const {
   std::optional<SlotRecord> record =
-      read_slot_record(server_.group_records.get(SlotRecord::kRecordName));
-  const bool is_ours = record && record->replica_set.bytes() == view()->myself().group_id;
+      read_slot_record(server_.replica_set_records.get(SlotRecord::kRecordName));
+  const bool is_ours = record && record->replica_set.bytes() == view()->myself().replica_set_id;
   return is_ours ? std::move(*record) : SlotRecord();
 }
 
@@ -138,9 +138,9 @@ bool ServerHost::write_to(std::span<Shard* const> shards, uint64_t role_epoch, c
 }
 
 bool ServerHost::store(const MigrationRecord& record) {
-  GroupRecords& records = server_.group_records;
+  ReplicaSetRecords& records = server_.replica_set_records;
   const std::string of_replica_set = std::string(MigrationRecord::kReplicaSetPrefix) + record.name;
-  if (!records.set(effects_, of_replica_set, view()->myself().group_id)) return false;
+  if (!records.set(effects_, of_replica_set, view()->myself().replica_set_id)) return false;
   if (records.set(effects_, std::string(MigrationRecord::kPrefix) + record.name, value_of(record)))
     return true;
   records.set(effects_, of_replica_set, {});
@@ -149,7 +149,7 @@ bool ServerHost::store(const MigrationRecord& record) {
 
 void ServerHost::erase(const MigrationRecord& record) {
   for (const Bytes prefix : {MigrationRecord::kPrefix, MigrationRecord::kReplicaSetPrefix})
-    server_.group_records.set(effects_, std::string(prefix) + record.name, {});
+    server_.replica_set_records.set(effects_, std::string(prefix) + record.name, {});
 }
 
 void ServerHost::set_state(const SlotSet& slots, SlotState state) {

@@ -28,7 +28,7 @@ bool has_older_replica(const ClusterView& view) {
 }
 
 std::string replica_set_of(const NodeView& node) {
-  return node.group_id.empty() ? node.id : node.group_id;
+  return node.replica_set_id.empty() ? node.id : node.replica_set_id;
 }
 
 }  // namespace cobnut::cluster

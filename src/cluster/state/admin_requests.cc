@@ -256,8 +256,9 @@ struct AdminExecutor {
     using Step = request::MigrateSlots::Step;
     if (!myself.is_master()) return Error{"This node is no master"};
     const SlotSet slots = slots_in(open.ranges);
-    const std::optional<NodeId> source =
-        open.source_group.empty() ? std::nullopt : std::optional(NodeId(open.source_group));
+    const std::optional<NodeId> source = open.source_replica_set.empty()
+                                             ? std::nullopt
+                                             : std::optional(NodeId(open.source_replica_set));
     if (open.step == Step::kGive) give_slots(bus, slots);
     if (open.step == Step::kTake) take_slots(bus, slots, source);
     if (open.step == Step::kSettle) settle_slots(bus, slots);

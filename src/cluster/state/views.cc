@@ -9,7 +9,7 @@ NodeView node_view(const BusContext& bus, const Node& node) {
   const bool is_myself = node.has(node_flag::kMyself);
   return {.id = node.id.text(),
           .master_id = node.master != nullptr ? node.master->id.text() : "",
-          .group_id = node.head().replica_set.text(),
+          .replica_set_id = node.head().replica_set.text(),
           .ip = node.address.ip,
           .hostname = node.hostname,
           .name = node.name,
@@ -41,12 +41,12 @@ void save_backups(const BusContext& bus, ClusterView& view) {
 
 void restore_backups(BusContext& bus, const ClusterView& saved) {
   for (const SavedWitness& line : saved.witnessed) {
-    bus.witnessed[NodeId(line.group_id)] = {
+    bus.witnessed[NodeId(line.replica_set_id)] = {
         {Promise(line.promise), {line.roster_epoch, line.roster_serial}}, line.has_backups};
   }
-  if (saved.copy.group_id.empty()) return;
+  if (saved.copy.replica_set_id.empty()) return;
   const auto trust = static_cast<Trust>(saved.copy.trust);
-  bus.copy = {true, NodeId(saved.copy.group_id), Promise(saved.copy.promise), trust, trust};
+  bus.copy = {true, NodeId(saved.copy.replica_set_id), Promise(saved.copy.promise), trust, trust};
 }
 
 }  // namespace
@@ -99,7 +99,7 @@ void restore(BusContext& bus, const ClusterView& saved) {
     node.name = line.name;
     node.knows_us = true;
     if (!saved.failover.empty()) node.make = Node::Make::kCobnut;
-    if (!line.group_id.empty()) node.replica_set = NodeId(line.group_id);
+    if (!line.replica_set_id.empty()) node.replica_set = NodeId(line.replica_set_id);
     if (node.is_master()) node.config_epoch = line.config_epoch;
     bus.current_epoch = std::max(bus.current_epoch, line.config_epoch);
   }

@@ -112,14 +112,16 @@ void reply_group(Reply& reply, Nodes nodes, EndpointType type) {
 std::map<Bytes, Nodes> groups_of(const ClusterView& view) {
   std::map<Bytes, Bytes> serving;  // the id of a master with slots, by that of its group
   for (const NodeView& node : view.nodes) {
-    if (!node.slots.empty() && !node.group_id.empty()) serving.emplace(node.group_id, node.id);
+    if (!node.slots.empty() && !node.replica_set_id.empty())
+      serving.emplace(node.replica_set_id, node.id);
   }
   std::map<Bytes, Nodes> groups;
   for (const NodeView* node : sorted_nodes(view)) {
     if (node->has(node_flag::kHandshake)) continue;
     const NodeView* master = view.find(node->master_id);
     if (master == nullptr) master = node;
-    const auto successor = master->slots.empty() ? serving.find(master->group_id) : serving.end();
+    const auto successor =
+        master->slots.empty() ? serving.find(master->replica_set_id) : serving.end();
     groups[successor == serving.end() ? Bytes(master->id) : successor->second].push_back(node);
   }
   return groups;
@@ -130,7 +132,7 @@ std::map<Bytes, Nodes> groups_of(const ClusterView& view) {
 void cmd_cluster_myid(Context& cx, Args) { cx.reply.bulk(cluster_of(cx).view()->myself().id); }
 
 void cmd_cluster_myshardid(Context& cx, Args) {
-  cx.reply.bulk(cluster_of(cx).view()->myself().group_id);
+  cx.reply.bulk(cluster_of(cx).view()->myself().replica_set_id);
 }
 
 void cmd_cluster_nodes(Context& cx, Args) {

@@ -475,9 +475,9 @@ TEST_CASE_FIXTURE(WrittenThrough,
   CHECK(second.next_signal(0) != nullptr);
 }
 
-TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and group records go with the membership") {
+TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and replica set records go with the membership") {
   run("set m:a 1");
-  REQUIRE(server.group_records.set(nullptr, "name", "text"));
+  REQUIRE(server.replica_set_records.set(nullptr, "name", "text"));
   const TicketPointer ticket = outbox_of("m:a").ticket(Key("m:a"));
   cluster::drop_replica_set_data(server, nullptr);
   CHECK(run("dbsize") == ":0");

@@ -57,10 +57,10 @@ TEST_CASE("dump file: a consumer that never got an entry stays so") {
   CHECK(loading.server.run("xinfo consumers u g") == consumers);
 }
 
-TEST_CASE("dump file: it holds the group records, which no client sees or changes") {
+TEST_CASE("dump file: it holds the replica set records, which no client sees or changes") {
   Loading loading;
   TestServer origin;
-  GroupRecords& records = origin.server.group_records;
+  ReplicaSetRecords& records = origin.server.replica_set_records;
   CHECK(records.set(nullptr, "roster", "1 2"));
   CHECK(records.set(nullptr, "gone", "x"));
   CHECK(records.set(nullptr, "gone", ""));
@@ -68,7 +68,8 @@ TEST_CASE("dump file: it holds the group records, which no client sees or change
   origin.run("flushall");
   REQUIRE(write_dump(origin.server, loading.path).ok());
   CHECK(loading.load() == "0");
-  CHECK(loading.server.server.group_records.all() == GroupRecords::All{{"roster", "1 2"}});
+  CHECK(loading.server.server.replica_set_records.all() ==
+        ReplicaSetRecords::All{{"roster", "1 2"}});
 }
 
 TEST_CASE("dump file: collections without elements are left out") {

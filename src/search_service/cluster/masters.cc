@@ -181,7 +181,7 @@ Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
 Status Masters::check_coverage(const Answers& answers) {
   const auto has_answered = [&](const NodeView* target) {  // after a failover, its successor has
     return target != nullptr && std::ranges::any_of(asked_, [&](const NodeView* node) {
-             return node == target || node->group_id == target->group_id;
+             return node == target || node->replica_set_id == target->replica_set_id;
            });
   };
   std::vector<SlotRange> ranges;

@@ -18,7 +18,7 @@ namespace {
 class Notes final : public SideData {
  public:
   static constexpr Bytes kCommand = "NOTE";
-  Notes() : SideData({.name = "notes", .command = kCommand, .belongs_to_group = true}) {}
+  Notes() : SideData({.name = "notes", .command = kCommand, .belongs_to_replica_set = true}) {}
 
   // One note at a time, so that its callers need several slices.
   Next records(size_t, const std::string& from, std::string& to) const override {

@@ -36,7 +36,7 @@
 // Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
 // with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
 // producers or released entries. Format 7 adds the suggestions of FT.SUGADD, and the synonyms in
-// the group record of a search index. Format 8 adds Record::Kind::kPiece, and the steps of a
+// the replica set record of a search index. Format 8 adds Record::Kind::kPiece, and the steps of a
 // compaction: `from` may lie within a copy in parts or pieces, and it may equal that of the
 // compaction before. Then the higher `marks` tells the newer one.
 #pragma once

@@ -1,9 +1,9 @@
 // Named texts that belong to the data of a master and its replicas, but are no keys: the roster of
-// the group's copies, its slots, those that are moving, and the definitions of search indexes.
-// FLUSHALL keeps all except these definitions.
+// the replica set's copies, its slots, those that are moving, and the definitions of search
+// indexes. FLUSHALL keeps all except these definitions.
 //
 // They are side data. A change is the record "GROUPRECORD name value", and dump.rdb has one
-// auxiliary field for each name.
+// auxiliary field for each name. Both formats say "group" for a replica set.
 //
 // Any thread may read them. They change while the first shard is held (I20).
 #pragma once
@@ -21,15 +21,15 @@
 
 namespace cobnut {
 
-class GroupRecords final : public SideData {
+class ReplicaSetRecords final : public SideData {
  public:
   static constexpr Bytes kCommand = "GROUPRECORD";
   static constexpr Bytes kIndexPrefix = "index:";  // the names of the records of search indexes
   static constexpr size_t kRecordsMax = 4096;
   using All = std::map<std::string, std::string, std::less<>>;
 
-  explicit GroupRecords(FeatureUse& features)
-      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_group = true}),
+  explicit ReplicaSetRecords(FeatureUse& features)
+      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_replica_set = true}),
         features_(features) {}
 
   std::string get(Bytes name) const;                    // empty: there is none

@@ -1,4 +1,4 @@
-#include "server_state/group_records.h"
+#include "server_state/replica_set_records.h"
 
 #include "base/assert.h"
 #include "rdb/file_reader.h"
@@ -7,13 +7,13 @@
 
 namespace cobnut {
 
-std::string GroupRecords::get(Bytes name) const {
+std::string ReplicaSetRecords::get(Bytes name) const {
   const MutexLock lock(mutex_);
   const auto found = records_.find(name);
   return found == records_.end() ? std::string() : found->second;
 }
 
-GroupRecords::All GroupRecords::all(Bytes prefix) const {
+ReplicaSetRecords::All ReplicaSetRecords::all(Bytes prefix) const {
   const MutexLock lock(mutex_);
   All found;
   for (auto at = records_.lower_bound(prefix); at != records_.end(); ++at) {
@@ -23,7 +23,7 @@ GroupRecords::All GroupRecords::all(Bytes prefix) const {
   return found;
 }
 
-bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
+bool ReplicaSetRecords::set(Effects* effects, Bytes name, Bytes value) {
   if (name.starts_with(kIndexPrefix)) features_.note(features_of_index(value));  // I39
   const MutexLock lock(mutex_);
   records_.erase(std::string(name));
@@ -35,7 +35,7 @@ bool GroupRecords::set(Effects* effects, Bytes name, Bytes value) {
   return true;
 }
 
-SideData::Next GroupRecords::records(size_t, const std::string&, std::string& to) const {
+SideData::Next ReplicaSetRecords::records(size_t, const std::string&, std::string& to) const {
   for (const auto& [name, value] : all()) {
     const Bytes argv[] = {kCommand, name, value};
     append(to, argv);
@@ -43,13 +43,13 @@ SideData::Next GroupRecords::records(size_t, const std::string&, std::string& to
   return std::nullopt;
 }
 
-Status GroupRecords::apply(std::span<const Bytes> argv, Effects* effects) {
+Status ReplicaSetRecords::apply(std::span<const Bytes> argv, Effects* effects) {
   if (argv.size() != 3) return Error{"a group record is malformed"};
   if (!set(effects, argv[1], argv[2])) return Error{"there are too many group records"};
   return Ok{};
 }
 
-void GroupRecords::clear(Effects* effects) {
+void ReplicaSetRecords::clear(Effects* effects) {
   const MutexLock lock(mutex_);
   for (const auto& [name, value] : records_) {
     const Bytes argv[] = {kCommand, name, {}};
@@ -60,12 +60,12 @@ void GroupRecords::clear(Effects* effects) {
   changes_.fetch_add(1);
 }
 
-bool GroupRecords::empty() const {
+bool ReplicaSetRecords::empty() const {
   const MutexLock lock(mutex_);
   return records_.empty();
 }
 
-void GroupRecords::save(Bytes records, rdb::FileWriter& file) const {
+void ReplicaSetRecords::save(Bytes records, rdb::FileWriter& file) const {
   const Status saved = for_each_record(records, [&](std::span<const Bytes> argv) {
     file.add_aux_field(std::string(rdb::kSideAuxPrefix).append(traits.name).append(argv[1]),
                        argv[2]);
@@ -74,7 +74,7 @@ void GroupRecords::save(Bytes records, rdb::FileWriter& file) const {
   ASSERT(saved.ok());
 }
 
-Status GroupRecords::load(const rdb::FileInfo& file, bool) {
+Status ReplicaSetRecords::load(const rdb::FileInfo& file, bool) {
   for (const auto& [aux_field, value] : file.side_fields) {
     if (!aux_field.starts_with(traits.name)) continue;
     const Bytes argv[] = {kCommand, Bytes(aux_field).substr(traits.name.size()), value};
