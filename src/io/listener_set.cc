@@ -15,12 +15,9 @@ namespace cobnut {
 
 struct ListenerSet::Socket final : Listener::Owner {
   Socket(ListenerSet& home, Address address, int fd)
-      : set(home),
-        host(std::move(address.first)),
-        port(address.second),
-        listener(*this, fd, false) {}
+      : set(home), host(std::move(address.first)), port(address.second), listener(*this, fd) {}
 
-  void on_accept(int fd, bool) override { set.owner_.on_accept(fd, port.transport); }
+  void on_accept(int fd) override { set.owner_.on_accept(fd, port.transport); }
   void on_accept_error(int error) override { set.pause(error); }
 
   ListenerSet& set;

@@ -152,8 +152,7 @@ namespace {
 // A loop that accepts connections until all have come.
 class Accepting final : public Loop::Hooks, public Listener::Owner {
  public:
-  Accepting(int listener, int wanted)
-      : loop_(*this), listener_(*this, listener, false), wanted_(wanted) {
+  Accepting(int listener, int wanted) : loop_(*this), listener_(*this, listener), wanted_(wanted) {
     listener_.start(loop_);
     loop_.run();
   }
@@ -169,7 +168,7 @@ class Accepting final : public Loop::Hooks, public Listener::Owner {
   void after_poll() override {}
   void on_timer() override {}
   void on_alarm() override {}
-  void on_accept(int fd, bool) override {
+  void on_accept(int fd) override {
     close(fd);
     wanted_--;
   }

@@ -182,7 +182,7 @@ struct Listener::Callbacks {
     for (int i = 0; i < kAcceptsMax; i++) {
       const int fd = accept4(self.fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (fd >= 0) {
-        self.owner_.on_accept(fd, self.unix_socket_);
+        self.owner_.on_accept(fd);
       } else if (!concerns_one_connection(errno)) {
         // EINVAL: it was shut down, and is about to be closed
         if (errno != EAGAIN && errno != EINVAL) self.owner_.on_accept_error(errno);

@@ -109,12 +109,11 @@ class Listener {
   class Owner {
    public:
     virtual ~Owner() = default;
-    virtual void on_accept(int fd, bool unix_socket) = 0;
+    virtual void on_accept(int fd) = 0;
     virtual void on_accept_error(int error) = 0;  // EMFILE and friends; called at most once a poll
   };
 
-  Listener(Owner& owner, int fd, bool unix_socket)
-      : owner_(owner), fd_(fd), unix_socket_(unix_socket) {}
+  Listener(Owner& owner, int fd) : owner_(owner), fd_(fd) {}
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
   ~Listener();  // REQUIRES: closed, and the loop has run since
@@ -133,7 +132,6 @@ class Listener {
   PollHandle handle_;
   Owner& owner_;
   int fd_;
-  bool unix_socket_;
   bool started_ = false;
 };
 
