@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "resp/reply_parser.h"
 #include "store/store_failure.h"
 #include "store/store_program.h"
@@ -18,9 +19,6 @@ class StoreConnection {
   // Each wait ends when `stops` is set, or when the store has been silent for long. That limit is
   // much later than the clients' timeout, because a late answer still fills the cache.
   explicit StoreConnection(const std::atomic<bool>& stops) : stops_(stops) {}
-  ~StoreConnection() { close(); }
-  StoreConnection(const StoreConnection&) = delete;
-  StoreConnection& operator=(const StoreConnection&) = delete;
 
   void add(std::span<const Bytes> argv);  // Queues a request for the next send().
   size_t added() const { return added_; }
@@ -39,10 +37,10 @@ class StoreConnection {
   const std::vector<ParsedReply>& replies() const { return replies_; }
 
   // Returns a number that is different for each socket, or 0 if none is open.
-  uint64_t number() const { return socket_ >= 0 ? opened_ : 0; }
+  uint64_t number() const { return socket_.is_open() ? opened_ : 0; }
   // Closes the socket, and returns a failure with this cause.
   MaybeStoreFailure broken(std::string cause);
-  void close();
+  void close() { socket_.reset(); }
 
   static constexpr uint64_t kUnknownMap = UINT64_MAX;
   uint64_t map_id = 0;  // the map that the last USE has selected on this socket
@@ -58,7 +56,7 @@ class StoreConnection {
   const std::atomic<bool>& stops_;
   int64_t timeout_ms_ = 0;       // the timeout of the requests under way
   int64_t told_timeout_ms_ = 0;  // the last timeout that was sent on this socket
-  int socket_ = -1;
+  Descriptor socket_;
   uint64_t opened_ = 0;
   std::string out_, in_;
   size_t added_ = 0;

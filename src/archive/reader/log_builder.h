@@ -15,6 +15,7 @@
 
 #include "archive/format/objects.h"
 #include "archive/format/running_sum.h"
+#include "base/descriptor.h"
 #include "persist/aof/files/log_files.h"
 
 namespace cobnut::archive {
@@ -30,9 +31,6 @@ class LogBuilder {
   };
 
   explicit LogBuilder(const aof::LogDirectory& directory) : directory_(directory) {}
-  ~LogBuilder();
-  LogBuilder(const LogBuilder&) = delete;
-  LogBuilder& operator=(const LogBuilder&) = delete;
 
   // Appends a piece to the log. `object` is its name, which an error about damage shows.
   Status add(const std::string& object, const Piece& piece);
@@ -72,7 +70,7 @@ class LogBuilder {
   bool is_shortened_ = false;  // The present frame is copied only up to `Stream::before`.
 
   // -- the file that is being written
-  int file_ = -1;
+  Descriptor file_;
   uint64_t salt_ = 0;
   uint64_t written_ = 0;      // The file has so many bytes, and `output_` holds the next ones.
   uint64_t whole_bytes_ = 0;  // The last complete frame ends at this offset.

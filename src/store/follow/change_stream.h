@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "base/descriptor.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_reader.h"
 #include "store/store_program.h"
@@ -17,16 +18,13 @@ namespace cobnut::store {
 class ChangeStream {
  public:
   explicit ChangeStream(StoreProgram& program) : program_(program) {}
-  ~ChangeStream() { close(); }
-  ChangeStream(const ChangeStream&) = delete;
-  ChangeStream& operator=(const ChangeStream&) = delete;
 
   // Asks the store to begin a stream. After an error of this or any other call, the caller closes
   // the stream. REQUIRES: !is_open()
   Status open(int64_t timeout_ms);
   void close();
-  int socket() const { return socket_; }  // The caller polls it. It is -1 while closed.
-  bool is_open() const { return socket_ >= 0; }
+  int socket() const { return socket_.get(); }  // The caller polls it. It is -1 while closed.
+  bool is_open() const { return socket_.is_open(); }
   bool has_begun() const { return is_open() && greetings_ == 0; }
 
   Status ping();  // REQUIRES: has_begun() and !awaits_pong()
@@ -47,7 +45,7 @@ class ChangeStream {
   void take_counts(Bytes info, Events* events);
 
   StoreProgram& program_;
-  int socket_ = -1;
+  Descriptor socket_;
   int greetings_ = 0;         // how many replies are still to come before the stream begins
   int64_t begins_by_ms_ = 0;  // the monotonic deadline for these replies
   bool awaits_login_ = false, awaits_pong_ = false, awaits_counts_ = false;

@@ -1,4 +1,4 @@
-#ifdef COBNUT_HAS_HTTP
+#ifdef COBNUT_HAS_S3
 
 #include "store_program/bucket/credential_chain.h"
 
@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "store_program/bucket/location.h"
 #include "store_program/bucket/whole_file.h"
+#include "store_program/hex.h"
 
 namespace cobnut::store_program::bucket {
 namespace {
@@ -137,4 +138,4 @@ Result<Credentials> CredentialChain::fetch_temporary() {
 
 }  // namespace cobnut::store_program::bucket
 
-#endif  // COBNUT_HAS_HTTP
+#endif  // COBNUT_HAS_S3

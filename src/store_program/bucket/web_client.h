@@ -1,15 +1,15 @@
 // HTTP requests with timeouts and retries, over connections that stay open. It follows no redirect.
-// Only a build with libcurl has it. One thread.
+// Only a build with S3 has it. One thread.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "store_program/bucket/backend.h"
 #include "store_program/bucket/signature.h"
+#include "store_program/curl_request.h"
 
 namespace cobnut::store_program::bucket {
 
@@ -53,7 +53,7 @@ class WebClient {
 
   const std::string ca_file_;
   Heartbeat heartbeat_;
-  const std::unique_ptr<void, void (*)(void*)> easy_;
+  CurlRequest curl_;
 };
 
 }  // namespace cobnut::store_program::bucket
