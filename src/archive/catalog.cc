@@ -12,7 +12,8 @@ namespace {
 // A master may replace a manifest between the listing and the read.
 constexpr int kCatalogAttempts = 3;
 
-// An earlier version lacks only the newest pieces, which a restore finds by their numbers.
+// If the newest manifest cannot be read, an earlier one serves. That one only fails to count the
+// newest pieces, which a restore finds by their numbers.
 Status read_newest_version(Bucket& bucket, ListedHistory& history) {
   if (history.versions.empty())
     history.problem = missing(kHistoriesPrefix + history.name + ".*").message;
@@ -33,20 +34,21 @@ Status read_newest_version(Bucket& bucket, ListedHistory& history) {
 
 // Bases are listed first, because the manifest of their history exists before them (L3).
 Status list_histories(Bucket& bucket, Catalog& catalog) {
-  Status done = bucket.list(kBasesPrefix, [&](Bytes name, uint64_t) {
+  const auto add_base = [&](Bytes name, uint64_t) {
     if (const auto id = BaseId::parse(name)) catalog.histories[id->history].bases.insert(*id);
-  });
-  RETURN_IF_ERROR(done);
-  done = bucket.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
+  };
+  const auto add_version = [&](Bytes name, uint64_t) {
     if (const auto id = VersionId::parse(name))
       catalog.histories[id->history].versions.insert(id->number);
-  });
-  // The newest come first, since only their manifests are still being replaced.
-  for (auto at = catalog.histories.rbegin(); at != catalog.histories.rend() && done.ok(); ++at) {
+  };
+  RETURN_IF_ERROR(bucket.list(kBasesPrefix, add_base));
+  RETURN_IF_ERROR(bucket.list(kHistoriesPrefix, add_version));
+  // The newest histories are read first, since only their manifests are still being replaced.
+  for (auto at = catalog.histories.rbegin(); at != catalog.histories.rend(); ++at) {
     at->second.name = at->first;
-    done = read_newest_version(bucket, at->second);
+    RETURN_IF_ERROR(read_newest_version(bucket, at->second));
   }
-  return done;
+  return Ok{};
 }
 
 }  // namespace
@@ -89,7 +91,8 @@ const ListedHistory* Catalog::find(const std::string& name) const {
   return found == histories.end() ? nullptr : &found->second;
 }
 
-// `inherited_ms` makes this hold also if the successor's clock is behind.
+// If the descendant's clock is behind, its `inherited_ms` shows that it began after the last
+// change.
 const ListedHistory* Catalog::successor_of(const History& history) const {
   for (const auto& [name, other] : histories) {
     const bool was_over = history.changed_ms <= std::max(other.since_ms, other.inherited_ms) ||
@@ -143,8 +146,9 @@ std::optional<PieceId> ListedPieces::first_missing(const Base& base, const Histo
   for (const auto& [name, file] : base.files) {
     if (std::optional<PieceId> id = all.first_missing(file)) return id;
   }
-  return all.first_missing(PieceRun{{{history.name, Series::Kind::kStream}, base.next_stream_piece},
-                                    beyond(history.stream_pieces + 1, base.next_stream_piece)});
+  const PieceRun stream{.first = {{history.name, Series::Kind::kStream}, base.next_stream_piece},
+                        .count = beyond(history.stream_pieces + 1, base.next_stream_piece)};
+  return all.first_missing(stream);
 }
 
 }  // namespace cobnut::archive

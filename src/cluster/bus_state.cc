@@ -30,21 +30,19 @@ class BusState::Parts {
 
   void step(const Input& input) {
     std::visit([this](const auto& what) { take(what); }, input);
-    if (std::optional<AdminRequest> own = scaling_.take(bus, input))
-      carry_out(bus, election_, manual_, {0, std::move(*own)});
-    if (std::optional<AdminRequest> own =
-            bus.is_failover_group() ? failover_.take(bus, input) : std::nullopt)
-      carry_out(bus, election_, manual_, {0, std::move(*own)});
+    carry_out_own(scaling_.take(bus, input));
+    if (bus.is_failover_group()) carry_out_own(failover_.take(bus, input));
     if (bus.has_changed || std::holds_alternative<input::Tick>(input)) settle();
   }
   void configure(const BusSettings& settings);
 
  private:
   static constexpr int64_t kReviewMs = 1000;
-  // With a shorter node timeout, one save of the table makes a node look dead. With a longer one
-  // (24 days), its products could overflow.
+  // These limit the node timeout. With a shorter one, a single save of nodes.conf makes a node look
+  // dead. With a longer one (24 days), multiples of it could overflow.
   static constexpr int64_t kTimeoutMsMin = 200, kTimeoutMsMax = INT32_MAX;
 
+  void configure_member();
   void begin();
   void take(const input::Load& load);
   void take(const input::Start& start);
@@ -67,14 +65,20 @@ class BusState::Parts {
   void take(const input::WritesPaused& paused) { manual_.writes_paused(bus, paused.offset); }
   void take(const input::Saved& saved);
   void take(const BusSettings& settings);
-  void take(const input::LookedUp&) {}  // only for scaling_
+  void take(const input::LookedUp&) {}  // Only scaling_ uses this input.
   void take(const input::Stop&) {}
 
+  // Carries out a request that a rule of this node has made. No client waits for the answer.
+  void carry_out_own(std::optional<AdminRequest> request) {
+    if (request) carry_out(bus, election_, manual_, {0, std::move(*request)});
+  }
   void take_header(Node& sender, const BusMessage& message);
   void take_body(Node& sender, LinkId link, const BusMessage& message);
   void settle();
+  NodeReadiness settle_cluster_node();
+  NodeReadiness settle_member();
   void settle_data();
-  void settle_serving();
+  void settle_serving(action::Serve serve);
 
   Election election_;
   ManualFailover manual_;
@@ -85,8 +89,8 @@ class BusState::Parts {
   Ownership ownership_;
   Scaling scaling_;
   Failover failover_;
-  std::optional<action::Serve> serve_;      // as it was last told
-  std::optional<NodeReadiness> readiness_;  // the same
+  std::optional<action::Serve> serve_;      // the last value that was put into Actions
+  std::optional<NodeReadiness> readiness_;  // the last value that was put into Actions
   int64_t ticked_ms_ = kNever, reviewed_ms_ = kNever;
   bool was_stopped_ = false;
 };
@@ -96,12 +100,7 @@ void BusState::Parts::configure(const BusSettings& settings) {
   bus.settings.node_timeout_ms =
       std::clamp<int64_t>(settings.node_timeout_ms, kTimeoutMsMin, kTimeoutMsMax);
   if (!is_host_text(settings.announced_ip)) bus.settings.announced_ip.clear();
-  if (bus.is_failover_group()) {
-    const FailoverSettings& group = settings.failover;
-    bus.settings.backup_count = static_cast<int64_t>(backup_count_for(group, group.peers.size()));
-    bus.settings.replica_no_failover |= group.only_votes;
-    bus.settings.announced_ip.clear();
-  }
+  if (bus.is_failover_group()) configure_member();
   Node& myself = bus.myself();
   if (!bus.settings.announced_ip.empty()) {
     myself.address.ip = settings.announced_ip;
@@ -115,6 +114,15 @@ void BusState::Parts::configure(const BusSettings& settings) {
   myself.set(node_flag::kNoFailover, bus.settings.replica_no_failover);
   myself.backup_count = std::min<int64_t>(bus.settings.backup_count, UINT8_MAX - 1);
   myself.zone = settings.zone;
+}
+
+// No option can turn a node of a cluster into a member of a failover group while it runs.
+void BusState::Parts::configure_member() {
+  bus.rules = kFailoverGroupRules;
+  const FailoverSettings& group = bus.settings.failover;
+  bus.settings.backup_count = static_cast<int64_t>(backup_count_for(group, group.peers.size()));
+  bus.settings.replica_no_failover |= group.only_votes;
+  bus.settings.announced_ip.clear();
 }
 
 void BusState::Parts::take(const BusSettings& settings) {
@@ -171,20 +179,22 @@ void BusState::Parts::take(const input::Start& start) {
 }
 
 void BusState::Parts::take(const input::Tick& tick) {
-  if (tick.is_loading != bus.is_loading) return;  // Start has overtaken it.
+  if (tick.is_loading != bus.is_loading) return;  // This tick was prepared before the load ended.
   if (!bus.is_loading) bus.replication = tick;
-  // A closed gate ends the link, but not a load that has begun.
+  // A closed gate (backups/gate.h) ends the replication link, but a snapshot that is being loaded
+  // goes on loading. So the replica counts as syncing until its data stop changing.
   bus.replication.syncs |= !bus.myself().is_master() && bus.copy.is_ruled &&
                            bus.copy.gate.epoch == 0 && !tick.copy.is_still;
   if (tick.migrations_active > 0 || !bus.myself().is_master()) bus.moved_ms = bus.now_ms;
   if (tick.replaces_keys) bus.synced_before_failover_ms = kNever;
-  // Replication takes a master that has lost its address for a new one, but the data are still
-  // good.
+  // When a master loses its address, replication treats it as a new master. The replica's data are
+  // still good, so the time of the last sync is kept.
   if (!bus.myself().head().has(node_flag::kNoAddress))
     bus.synced_ms = tick.link_down_ms == kForever ? bus.synced_before_failover_ms
                                                   : bus.now_ms - tick.link_down_ms;
   bus.next_tick_ms = bus.now_ms + bus.tick_ms();
-  // After this process stood still, the answers of the others may wait in its sockets.
+  // If this process was suspended, the answers of other nodes may still wait in its sockets. So
+  // this tick does not judge their silence.
   was_stopped_ = !was_stopped_ && ticked_ms_ != kNever &&
                  bus.since(ticked_ms_) > bus.tick_ms() + bus.timeout_ms() / 4;
   ticked_ms_ = bus.now_ms;
@@ -219,13 +229,14 @@ void BusState::Parts::take(const input::Received& received) {
     if (bus.settings.closes_link_on_drop) close_link(bus, link);
     return;
   }
-  // It is for failover_, on a link that belongs to no node.
+  // step() passes such a message to failover_. It arrives on a link that belongs to no node.
   if (message.type == MessageType::kModule && is_peer_message(message.data)) return;
   if (Node* sender = identify_sender(bus, link, message)) {
     take_header(*sender, message);
     take_body(*sender, link, message);
   }
-  // The PONG follows any UPDATE. So a replaced master knows it before its lease is renewed.
+  // The PONG is sent after any UPDATE, so a replaced master learns of its successor before the PONG
+  // renews its lease.
   const bool asks = message.type == MessageType::kPing || message.type == MessageType::kMeet;
   if (asks && bus.links.contains(link)) pong(bus, link, sender_takes_extensions(message));
 }
@@ -239,7 +250,8 @@ void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.zone = message.zone;
   if (std::exchange(sender.backup_count, message.backup_count) != message.backup_count)
     bus.changed_view();
-  // The flag means more for a master, so it does not count in a message from its time as a replica.
+  // `lacks_data` means more for a master than for a replica. So it is ignored if the role in the
+  // message differs from the sender's role in the table.
   sender.lacks_data = message.lacks_data && message.master.empty() == sender.is_master();
   if (message.current_epoch > bus.current_epoch) {
     bus.current_epoch = message.current_epoch;
@@ -300,19 +312,33 @@ void BusState::Parts::take(const input::Saved& saved) {
                : "This node takes no part in elections until it can save its cluster-config-file");
 }
 
-// Draws the consequences of what the step has changed.
+// Runs the rules that depend on what this step has changed, and adds their actions.
 void BusState::Parts::settle() {
   follow_when_empty(bus);
   leave_chain(bus);
-  const bool is_member = bus.is_failover_group();
-  if (is_member) failover_.advance(bus);
-  bus.is_loading ? backups_.stand_by(bus) : settle_data();
-  if (is_member) failover_.conclude(bus, backups_.waits_for());
-  if (!bus.is_loading) settle_serving();
-  const NodeReadiness readiness = is_member ? failover_.readiness() : scaling_.readiness(bus);
+  const NodeReadiness readiness = bus.is_failover_group() ? settle_member() : settle_cluster_node();
   if (readiness != readiness_) bus.actions->readiness = readiness_ = readiness;
   if (std::exchange(bus.announces, false)) pong_to_all(bus);
   bus.has_changed = false;
+}
+
+NodeReadiness BusState::Parts::settle_cluster_node() {
+  settle_data();
+  settle_serving(serving_.judge_cluster_node(bus));
+  return scaling_.readiness(bus);
+}
+
+// Only a member runs its bus while it loads its data.
+NodeReadiness BusState::Parts::settle_member() {
+  failover_.advance(bus);
+  if (bus.is_loading) {
+    backups_.stand_by(bus);
+  } else {
+    settle_data();
+  }
+  failover_.conclude(bus, backups_.waits_for());
+  if (!bus.is_loading) settle_serving(serving_.judge_member(bus));
+  return failover_.readiness();
 }
 
 void BusState::Parts::settle_data() {
@@ -330,10 +356,13 @@ void BusState::Parts::settle_data() {
   local_actions_.update_slots(bus);
 }
 
-void BusState::Parts::settle_serving() {
-  action::Serve serve = serving_.judge(bus);
-  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());  // I24
-  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);                        // rule 5 of backups
+void BusState::Parts::settle_serving(action::Serve serve) {
+  // A lease ends before a successor can be elected (I24).
+  ASSERT(!needs_lease(bus) || serve.until_ms < bus.now_ms + bus.timeout_ms());
+  // A deposed master serves nothing (rule 5 of backups).
+  ASSERT(!bus.copy.is_deposed() || serve.until_ms == 0);
+  // A founder serves nothing until its first roster is settled (rule 5 of failover groups).
+  ASSERT(!bus.failover.is_untried() || serve.until_ms == 0);
   serve.may_be_replaced = manual_.may_be_replaced();
   if (serve != serve_) bus.actions->serve = serve_ = serve;
 }
@@ -346,7 +375,7 @@ BusState::BusState(const BusSettings& settings, uint64_t seed, const ClusterView
     restore(bus, *saved);
   } else {
     bus.members.add(bus.random_id(), node_flag::kMyself | node_flag::kMaster, kNever);
-    bus.myself().group = NodeId(bus.random_id());
+    bus.myself().replica_set = NodeId(bus.random_id());
   }
   parts_->configure(settings);
 }
@@ -361,10 +390,11 @@ void BusState::step(const Input& input, Timestamp now, Actions* actions) {
   const uint64_t vote = bus.last_vote_epoch, promise = bus.copy.promise.epoch();
   const uint64_t config_epoch = bus.myself().config_epoch, current_epoch = bus.current_epoch;
   parts_->step(input);
-  ASSERT(actions->saves || bus.current_epoch <= current_epoch);         // I26
-  ASSERT(actions->saves || bus.last_vote_epoch <= vote);                // I26
-  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);  // I26
-  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);        // I26
+  // A new epoch, vote or promise is saved before a message can show it (I26).
+  ASSERT(actions->saves || bus.current_epoch <= current_epoch);
+  ASSERT(actions->saves || bus.last_vote_epoch <= vote);
+  ASSERT(actions->saves || bus.myself().config_epoch <= config_epoch);
+  ASSERT(actions->saves || bus.copy.promise.epoch() <= promise);
   bus.actions = nullptr;
 }
 

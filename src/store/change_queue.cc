@@ -8,7 +8,7 @@ namespace cobnut::store {
 namespace {
 
 constexpr size_t kBatchBytes = 1 << 20;
-constexpr int64_t kOthersPollMs = 20;  // while a step waits for another thread
+constexpr int64_t kOthersPollMs = 20;  // how often to look while a step waits for another thread
 
 }  // namespace
 
@@ -47,17 +47,23 @@ void ChangeQueue::add(Item item) {
   Item& added = items_.emplace(item.id, std::move(item)).first->second;
   if (added.is_held || added.is_aside) held_.insert(added.id);
   if (added.is_aside) return;
-  if (!added.is_through) return void(lanes_[added.lane()].emplace(place_of(added), &added));
+  if (!added.is_through) {
+    lanes_[added.lane()].emplace(place_of(added), &added);
+    return;
+  }
   std::vector<Item*>& request = requests_[added.unit];
   request.insert(std::ranges::upper_bound(request, added.order, {}, &Item::order), &added);
 }
 
 void ChangeQueue::unlink(const Item& item) {
-  if (!item.is_through) return void(lanes_[item.lane()].erase(place_of(item)));
+  if (!item.is_through) {
+    lanes_[item.lane()].erase(place_of(item));
+    return;
+  }
   const auto request = requests_.find(item.unit);
-  if (request != requests_.end() && std::erase(request->second, &item) > 0 &&
-      request->second.empty())
-    requests_.erase(request);
+  if (request == requests_.end()) return;
+  const bool was_linked = std::erase(request->second, &item) > 0;
+  if (was_linked && request->second.empty()) requests_.erase(request);
 }
 
 void ChangeQueue::remove(uint64_t id) {
@@ -121,7 +127,8 @@ std::vector<ChangeQueue::Item*> ChangeQueue::items_of(uint64_t unit) {
 
 // ---- write-delay
 
-// True: it has made further steps due.
+// Ends the write-delay of the steps up to `order` that this lane waits for. Returns true if that
+// has made further steps due.
 bool ChangeQueue::hurry_for(size_t lane, uint64_t order) {
   bool has_hurried = false;
   for (size_t other = 0; other < kLanes; other++) {
@@ -138,17 +145,21 @@ void ChangeQueue::hurry() {
   for (const auto& [unit, items] : requests_) {
     for (const Item* item : items) hurry_for(item->lane(), item->order);
   }
-  for (bool goes_on = true; std::exchange(goes_on, false);) {
+  bool has_hurried = true;
+  while (has_hurried) {
+    has_hurried = false;
     for (size_t lane = 0; lane < kLanes; lane++) {
       const auto after =
           lanes_[lane].upper_bound(static_cast<int64_t>(maps[lane / kLanesOfMap].due));
-      if (after != lanes_[lane].begin())
-        goes_on |= hurry_for(lane, std::prev(after)->second->order);
+      if (after == lanes_[lane].begin()) continue;
+      const Item& last_due = *std::prev(after)->second;
+      if (hurry_for(lane, last_due.order)) has_hurried = true;
     }
   }
 }
 
-// A write of its key may yet turn it into a replacement.
+// Returns true for a delete that still waits for its write-delay. A write of its key may yet turn
+// it into a replacement of the row.
 bool ChangeQueue::is_young_delete(const Item& item, int64_t now_ms) {
   const int64_t due_ms = item.deleted_ms + maps[item.map].delete_delay_ms;
   const bool deletes = item.kind == OutboxStep::Kind::kDelete || item.has_become_delete;
@@ -164,7 +175,7 @@ bool ChangeQueue::waits_for(const Item& later, const Item& earlier) const {
          (!earlier.is_through && relations.awaited[later.lane()][earlier.lane()]);
 }
 
-// Whether neither this step nor a later one of its lane can go.
+// Returns true if neither this step nor a later one of its lane can go.
 bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_ms) {
   const MapState& map = maps[item.map];
   return !map.is_open || (relations.awaited[item.lane()] & walk.passed).any() ||
@@ -172,8 +183,12 @@ bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_
          (!item.has_become_delete && is_young_delete(item, now_ms));
 }
 
+// Returns true if the step waits for its delay, for its client's pipeline, or for an earlier step
+// of its key.
+//
 // A step that is not in doubt does not share a batch with one of its key that is. Otherwise each
-// attempt during an outage would close one more step of a hot key.
+// attempt during an outage would put one more step of a hot key in doubt, and no change merges into
+// such a step.
 bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_ms) {
   if (is_young_delete(item, now_ms)) return true;
   if (item.after != nullptr && item.after->is_awaited(now_ms) &&
@@ -187,8 +202,8 @@ bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_
          (previous->is_in_doubt && !item.is_in_doubt);
 }
 
-// O20: a batch in doubt is sent again. So none of its deletes may destroy what another unit of it
-// writes.
+// A batch whose answer is lost is sent again. So none of its deletes may destroy what another unit
+// of it writes (O20).
 bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
   if (item.kind == OutboxStep::Kind::kDelete)
     return (relations.reached[item.map] & walk.written).any();
@@ -199,7 +214,8 @@ bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
 std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t now_ms) {
   hurry();
   Walk walk;
-  for (const uint64_t id : held_) {  // No delete can look for the rows of a closed map.
+  // A delete cannot protect the rows of refused writes in a map that may not send, so it waits.
+  for (const uint64_t id : held_) {
     const Item& held = items_.at(id);
     if (!maps[held.map].is_open) walk.passed.set(lane_of(held.map, OutboxStep::Kind::kPlain));
   }
@@ -214,7 +230,8 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t n
   if (!requests.empty()) cursors.emplace_back(requests.begin(), requests.end());
 
   std::vector<Item> batch;
-  for (size_t bytes = 0; !cursors.empty() && bytes < kBatchBytes;) {
+  size_t bytes = 0;
+  while (!cursors.empty() && bytes < kBatchBytes) {
     const auto next =
         std::ranges::min_element(cursors, {}, [](auto& at) { return at.first->first; });
     Item* const last = next->first->second;
@@ -224,7 +241,8 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t n
                                  [&](Item* item) { return (this->*waits)(*item, walk, now_ms); });
     };
     const bool ends_lane = any_step(&ChangeQueue::holds_up_lane);
-    if (++next->first == next->second || (ends_lane && !last->is_through)) cursors.erase(next);
+    ++next->first;
+    if (next->first == next->second || (ends_lane && !last->is_through)) cursors.erase(next);
     if (ends_lane || troubles_.contains(last->unit) || any_step(&ChangeQueue::waits_in_walk)) {
       if (!last->is_through) walk.passed.set(last->lane());
       continue;
@@ -252,6 +270,7 @@ bool ChangeQueue::has_pending(const Lanes& lanes, int64_t before) const {
   return false;
 }
 
+// Returns true if a failed unit waits for no other step.
 bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
   const Trouble& trouble = troubles_.at(unit[0]->unit);
   return std::ranges::none_of(unit, [&](const Item* item) {
@@ -287,12 +306,16 @@ bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progres
 std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress, int64_t now_ms) {
   std::vector<Item*> best, hopeless;
   std::tuple<bool, uint32_t, uint64_t> best_rank;
-  uint64_t first_hopeful = UINT64_MAX;  // the first refused write with another try to come
-  for (auto at = troubles_.begin(); at != troubles_.end();) {
+  uint64_t first_hopeful = UINT64_MAX;  // the first refused write that will get another try
+  auto at = troubles_.begin();
+  while (at != troubles_.end()) {
     const auto& [unit, trouble] = *at;
     std::vector<Item*> items = items_of(unit);
-    at = items.empty() ? troubles_.erase(at) : std::next(at);
-    if (items.empty()) continue;
+    if (items.empty()) {
+      at = troubles_.erase(at);
+      continue;
+    }
+    ++at;
     const RetryState& state = trouble.retry_state;
     const bool is_refused = trouble.horizon && !trouble.is_doomed;
     const bool has_hope = state.failures < 2 || state.recovered_writes != progress.recovered_writes;
@@ -346,7 +369,7 @@ std::vector<ChangeQueue::Item> ChangeQueue::first_steps() const {
 
 std::array<ChangeQueue::Front, kMapNumbers> ChangeQueue::fronts() const {
   std::array<Front, kMapNumbers> fronts;
-  // False: the step has failed.
+  // Returns true if the step has not failed yet.
   const auto note = [&](const Item& item) {
     Front& front = fronts[item.map];
     front.since_ms = std::min(front.since_ms, item.since_ms);
@@ -355,7 +378,10 @@ std::array<ChangeQueue::Front, kMapNumbers> ChangeQueue::fronts() const {
     return true;
   };
   for (const Lane& lane : lanes_) {
-    for (auto at = lane.begin(); at != lane.end() && !note(*at->second);) ++at;
+    for (const auto& [place, item] : lane) {
+      const bool is_untried = note(*item);
+      if (is_untried) break;
+    }
   }
   for (const auto& [unit, items] : requests_) {
     for (const Item* item : items) note(*item);

@@ -23,7 +23,8 @@ constexpr int64_t kLoaderSleepMs = 100;
 
 // A fill ends at this share of the tier's size, well before the collector begins to evict.
 constexpr uint64_t kFilledPercent = 75;
-constexpr int64_t kDemotionUs = 1000;  // for one row; then clients get their turn
+// The time to make room for one row, before clients get a turn.
+constexpr int64_t kDemotionUs = 1000;
 
 tier::Room demote_for_row(Server& server, DemotionRound round) {
   const tier::Tier* const file = server.tier.get();
@@ -68,7 +69,8 @@ void StoreLoader::wake() {
 
 bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
 
-// O7. A server that another one has fenced only reads.
+// No load may come before the fence (O7). A server that another one has fenced writes nothing, so
+// it may load.
 bool StoreLoader::may_ask() const {
   return !context_.store.writes() || context_.health.is_fenced() ||
          context_.store.progress.fenced_role_epoch.load() ==
@@ -104,9 +106,13 @@ void StoreLoader::run(size_t index) {
       if (context_.store.mirror != nullptr) context_.mirror_thread.wake();
     } else if (index == 0 && is_due) {
       const MaybeStoreFailure failed = link.ping();
-      failed ? context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
-                                            failed->cause)
-             : context_.health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
+      if (context_.stops.load()) return;  // The stop fails a ping, and the store is not to blame.
+      if (failed) {
+        context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
+                                     failed->cause);
+      } else {
+        context_.health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
+      }
       probed_ms = monotonic_clock_ms();
       has_probed = true;
     } else if (index + 1 == kThreads && is_filling_.load() && may_ask() && may_fill()) {
@@ -129,7 +135,7 @@ std::vector<FetchPointer> StoreLoader::next_query() {
       cannot_fence ? health.last_error() : health.outage(StoreHealth::kLoads);
   std::vector<FetchPointer> query;
   const MutexLock lock(mutex_);
-  for (; !queued_.empty() && query.size() < kQueryKeysMax; queued_.pop_front()) {
+  while (!queued_.empty() && query.size() < kQueryKeysMax) {
     const FetchPointer& load = queued_.front();
     if (!outage.empty() || load->wanted_until_ms.load() < now_ms) {
       answer(*load, {}, outage.empty() ? "timeout" : outage);
@@ -138,6 +144,7 @@ std::vector<FetchPointer> StoreLoader::next_query() {
     } else {
       break;
     }
+    queued_.pop_front();
   }
   return query;
 }
@@ -159,8 +166,11 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   if (failed) results.assign(loads.size(), {{}, failed});
   const auto passed = std::ranges::count_if(results, [](const auto& each) { return !each.failed; });
   health.loads.fetch_add(static_cast<uint64_t>(passed));
-  passed > 0 ? health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kRequest)
-             : note_failure(*loads[0], *results[0].failed);
+  if (passed > 0) {
+    health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kRequest);
+  } else {
+    note_failure(*loads[0], *results[0].failed);
+  }
   for (size_t i = 0; i < loads.size(); i++) {
     answer(*loads[i], std::move(results[i].row), results[i].failed ? results[i].failed->cause : "");
   }
@@ -181,6 +191,7 @@ bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPoin
 // One key that fails again and again makes no outage, and neither does a store that answers.
 void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
   using Kind = StoreFailure::Kind;
+  if (context_.stops.load()) return;
   StoreHealth& health = context_.health;
   if (failure.kind == Kind::kRefused)
     return health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kSession);
@@ -193,7 +204,7 @@ void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
                       failure.cause);
 }
 
-// A row waits for the request that stands later in a pipeline.
+// The answer stays valid for a while, because its request may stand later in a pipeline.
 void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
   const Store& store = context_.store;
   load.answered_ms = monotonic_clock_ms();
@@ -207,7 +218,7 @@ void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
 
 // ---- MAP.LOAD
 
-// False: the fill has ended.
+// Loads the next page of the table. Returns false if the fill has ended.
 bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   if (context_.server.pauses.has(PauseReason::kIndexBehind)) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -243,7 +254,7 @@ bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   return false;
 }
 
-// They stand in the shards' tables as all loads do, so that a change cancels them (O3).
+// These loads are registered in the shards like all others, so that a change cancels them (O3).
 std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> keys) {
   Server& server = context_.server;
   std::vector<FetchPointer> loads;
@@ -296,7 +307,8 @@ tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left, Eff
                            load->role_epoch == server.replication.role_epoch.load() &&
                            load->row.makes_key(keys.now_ms()) && !keys.peek(key);
     if (!is_wanted) continue;
-    ASSERT(shard.outbox.unsent(key.bytes) == nullptr);  // O2, O3
+    // A change would have cancelled this load, so the row hides no unsent write (O2, O3).
+    ASSERT(shard.outbox.unsent(key.bytes) == nullptr);
     room = make_room_for_row(server, map);
     if (room != tier::Room::kYes) break;
     if (WriteBasis::matters_to(context_.store))

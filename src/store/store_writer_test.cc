@@ -56,7 +56,11 @@ TEST_CASE_FIXTURE(Writing, "O5: a change waits for the disk and the backups, or 
   std::future<void> rounds = std::async(std::launch::async, [this] { run_rounds(); });
   rounds.wait_for(20ms);  // time for a writer that would not wait
   CHECK(database.batches.load() == 0);
-  stays_master ? late->store(10) : become_replica();
+  if (stays_master) {
+    late->store(10);
+  } else {
+    become_replica();
+  }
   rounds.get();
   CHECK(database.take_log() == (stays_master ? "m:a 1" : ""));
 }
@@ -269,6 +273,24 @@ TEST_CASE_FIXTURE(Writing, "O11: nothing is set aside while all keys fail") {
   map->retries.store(true);
   send_all();
   CHECK(server.stores.outbox_keys() == 0);
+}
+
+TEST_CASE_FIXTURE(WritingThrough, "O14: a write is not stored only if each attempt has failed") {
+  std::string first_reply;
+  bool is_certain = true;
+  SUBCASE("the row was locked") { first_reply = "-LATER locked"; }
+  SUBCASE("the session ended before the commit") { first_reply = "-TRYAGAIN UNSTORED away"; }
+  SUBCASE("the answer to the commit was lost") {
+    first_reply = "-TRYAGAIN away";
+    is_certain = false;
+  }
+  database.on_batch = [&](const std::string&) {
+    return database.batches.load() == 0 ? first_reply : "-ERR too long";
+  };
+  const TicketPointer ticket = set_and_wait("m:a", "1");
+  send_all();
+  CHECK(ticket->outcome.error == "too long");
+  CHECK(ticket->outcome.is_refused == is_certain);
 }
 
 TEST_CASE("a malformed reply to a batch ends the session, and loses no write") {

@@ -112,13 +112,13 @@ void Network::start_cluster(size_t machines, size_t masters, bool spreads_replic
         .ip = machine.ip, .port = machine.settings.port, .bus_port = machine.settings.bus_port};
     while (node.id.size() < kNodeIdBytes) node.id += static_cast<char>('0' + random_below(10));
     node.flags = i < masters ? node_flag::kMaster : node_flag::kReplica;
-    const size_t group = i < masters || spreads_replicas ? i % masters : 0;
-    node.config_epoch = group + 1;
+    const size_t set = i < masters || spreads_replicas ? i % masters : 0;
+    node.config_epoch = set + 1;
     if (i < masters) {
       node.slots = {{static_cast<uint16_t>(i * kSlots / masters),
                      static_cast<uint16_t>((i + 1) * kSlots / masters - 1)}};
     } else {
-      node.master_id = table.nodes[group].id;
+      node.master_id = table.nodes[set].id;
     }
     table.nodes.push_back(std::move(node));
   }
@@ -139,7 +139,7 @@ void Network::start(size_t machine) {
       std::make_unique<BusState>(self.settings, random_(), saved ? &*saved : nullptr);
   const NodeView myself = view(machine).myself();
   if (std::exchange(self.id, myself.id) != myself.id) self.voted_epoch = 0;
-  const bool is_ruled = saved && !saved->copy.group_id.empty();
+  const bool is_ruled = saved && !saved->copy.replica_set_id.empty();
   if (self.settings.failover.peers.empty()) return end_load(machine, is_ruled);
   self.process.is_loading = self.process.serve.refuses_replicas = true;
   step(machine, input::Load{});
@@ -262,7 +262,7 @@ void Network::note_outcome(size_t machine, const Input& input, const Actions& ac
       (is_member && received->message->type != MessageType::kVote))
     return;
   const uint64_t group =
-      is_member ? std::hash<std::string>()(cached_view(machine)->myself().group_id) : 0;
+      is_member ? std::hash<std::string>()(cached_view(machine)->myself().replica_set_id) : 0;
   CHECK_MESSAGE(winners.emplace(group + received->message->current_epoch, machine).second,
                 "an epoch has two winners");
 }

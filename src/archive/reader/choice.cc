@@ -27,8 +27,9 @@ void prefer(Candidates& candidates, Fits fits) {
   if (!fitting.empty()) candidates = fitting;
 }
 
-// Whether an operator has chosen `later` over `earlier`: by restoring older data, or by running it
-// for all of archive-keep. A server that has just come back empty shows no such choice.
+// Returns whether an operator has chosen `later` over `earlier`, either by restoring older data or
+// by running `later` for all of archive-keep. A server that has just come back empty shows no such
+// choice.
 bool outdates(const ListedHistory& later, const ListedHistory& earlier) {
   const bool has_older_data = !later.ancestors.empty() && later.ancestors.back() <= earlier.name;
   return later.since_ms > earlier.until_ms &&
@@ -39,10 +40,9 @@ Error ask_for_history(const Candidates& candidates) {
   std::string text = "several histories fit, and --list-archive shows their sizes. Choose one:";
   for (const ListedHistory* history : candidates) {
     text += "\n  --history " + history->name + "  until " + utc_text(history->until_ms) + " on " +
-            printable(history->server) +
-            (history->ancestors.empty() && history != candidates[0]
-                 ? ", which began empty or with other data"
-                 : "");
+            printable(history->server);
+    if (history->ancestors.empty() && history != candidates[0])
+      text += ", which began empty or with other data";
   }
   return Error{text};
 }
@@ -65,23 +65,25 @@ Error name_nearest_points(const Catalog& catalog, int64_t time_ms) {
 // An idle master sends nothing. So the last span has no end, unless something is known to follow.
 bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t time_ms) {
   if (time_ms == kNewestMs || time_ms <= catalog.end_ms_of(history)) return false;
-  return history.end_reason == EndReason::kBroken ||
-         std::ranges::any_of(catalog.histories, [&](const auto& entry) {
-           const ListedHistory& other = entry.second;
-           return other.is_restorable()
-                      ? other.since_ms > time_ms
-                      : other.parent == history.name && other.leaves_ms <= time_ms;
-         });
+  if (history.end_reason == EndReason::kBroken) return true;
+  return std::ranges::any_of(catalog.histories, [&](const auto& entry) {
+    const ListedHistory& other = entry.second;
+    if (other.is_restorable()) return other.since_ms > time_ms;
+    return other.parent == history.name && other.leaves_ms <= time_ms;
+  });
 }
 
-// ---- the wish
+// ---- the flags of --restore
 
+// Adds the slots of a text such as "0-5460,6000".
 void add_slots(const std::string& text, std::bitset<kSlots>& slots) {
-  char* end = nullptr;
-  for (const char* at = text.c_str(); *at != '\0'; at = *end == '\0' ? end : end + 1) {
+  const char* at = text.c_str();
+  while (*at != '\0') {
+    char* end = nullptr;
     const size_t first = strtoul(at, &end, 10);
     const size_t last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
     for (size_t slot = first; slot <= last && slot < kSlots; slot++) slots.set(slot);
+    at = *end == '\0' ? end : end + 1;
   }
 }
 
@@ -122,15 +124,19 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
   std::string text = wish.shard.empty() ? "this is the archive of a cluster. Choose a shard:"
                                         : "there was no such shard at that time. Choose one:";
   for (size_t i = 0; i < shards.size(); i++) {
-    const bool has_slots = !shards[i].slots.empty();
-    if (has_slots && parse_uint(wish.shard) == i) return shards[i].id;
-    text += "\n  --shard " + (has_slots ? std::to_string(i) + "  slots " + shards[i].slots
-                                        : shards[i].id + "  no slots");
+    const ShardSlots& shard = shards[i];
+    if (shard.slots.empty()) {
+      text += "\n  --shard " + shard.id + "  no slots";
+      continue;
+    }
+    if (parse_uint(wish.shard) == i) return shard.id;
+    text += "\n  --shard " + std::to_string(i) + "  slots " + shard.slots;
   }
   return Error{text};
 }
 
-// A client flushes the shards of a cluster in turn. nullptr: this one's turn had not come.
+// A client flushes the shards of a cluster one after another. Returns this shard's part of the
+// flush that another shard saw at `time_ms`, or nullptr if this shard was not flushed by then.
 const Flush* same_flush_in(const History& history, int64_t time_ms) {
   constexpr int64_t kApartMostMs = 60'000;
   const auto distance = [&](const Flush& flush) { return std::abs(flush.time_ms - time_ms); };
@@ -153,7 +159,7 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   Candidates candidates;
   for (const auto& [name, history] : catalog.histories) {
     const ListedHistory* const successor = catalog.successor_of(history);
-    if (history.bases.empty() && history.newest_base.number == 0) continue;
+    if (!history.has_had_base()) continue;
     if (successor != nullptr && successor->since_ms <= time_ms) continue;
     if (!history.is_readable && began_ms_of(name) <= time_ms) return Error{history.problem};
     if (history.is_readable && history.since_ms <= time_ms) candidates.push_back(&history);
@@ -172,7 +178,8 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   return candidates[0];
 }
 
-// A shard keeps its index in a gap, so that no other shard is restored in its place.
+// A shard keeps its number even if the time lies in a gap of its archive, so that no other shard is
+// restored in its place.
 std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
   std::vector<ShardSlots> shards;
   for (const auto& [id, catalog] : catalogs) {
@@ -204,8 +211,8 @@ Status check_all_slots(const Catalogs& catalogs) {
       " slots are in no shard: a master has not archived yet, or its object in shards/ is missing"};
 }
 
-// For the other shards of a cluster, the point before a flush is before their own part of it, or
-// else the millisecond before it.
+// --until may name a flush of one shard while --shard names another. That other shard then stops
+// before its own part of the flush, if that came earlier, and else a millisecond before the flush.
 Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms) {
   Choice choice;
   RETURN_IF_ERROR(read_until(catalogs, wish.until, now_ms, choice));
@@ -223,7 +230,8 @@ Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms
   auto history =
       wish.history.empty() ? history_at(catalog, time_ms) : history_named(catalog, wish.history);
   RETURN_IF_ERROR(history);
-  if (const Flush* own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr)
+  const Flush* const own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr;
+  if (own != nullptr)
     return Choice{*shard, *history, (*history)->base_before(*own), own->time_ms, own->record};
   return Choice{*shard, *history, (*history)->base_at(time_ms), time_ms, std::nullopt};
 }

@@ -1,8 +1,9 @@
 #include "cluster/backups/leader.h"
 
 #include "base/assert.h"
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/member_changes.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -14,7 +15,7 @@ constexpr size_t kWitnessesMin = 3;
 // Returns the list that this master wants, with no copy but itself.
 CopyList list_without_replicas(const BusContext& bus) {
   CopyList list = {{bus.myself().id}, static_cast<size_t>(bus.settings.backup_count)};
-  if (bus.is_failover_group()) {
+  if (bus.rules.members_vote) {
     list.witnesses = wanted_members(bus);
     list.backup_count = backup_count_for(bus.settings.failover, list.witnesses.size());
   } else if (NodeIds voters = cobnut_voters(bus); voters.size() >= kWitnessesMin) {
@@ -24,7 +25,7 @@ CopyList list_without_replicas(const BusContext& bus) {
 }
 
 // Every member with data is a copy from the beginning, so the first write already has its backups.
-std::vector<CopyList> first_lists_of_group(const BusContext& bus) {
+std::vector<CopyList> first_lists_of_members(const BusContext& bus) {
   std::vector<CopyList> lists;
   for (const NodeIds& members : bus.failover.membership.members.lists) {
     CopyList list = {
@@ -38,7 +39,8 @@ std::vector<CopyList> first_lists_of_group(const BusContext& bus) {
   return lists;
 }
 
-// A master that starts without data waits for the replicas in its table. So no other may be a copy.
+// A master that starts without data waits only for the replicas in its table. So no other node may
+// be a copy.
 bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
   const Node* const node = bus.members.find(peer.id.bytes());
   return peer.is_linked && node != nullptr && node->master == &bus.myself();
@@ -46,7 +48,7 @@ bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
 
 // Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
 // of them have the first one, and its first list says that.
-std::vector<CopyList> first_lists_of_shard(const BusContext& bus) {
+std::vector<CopyList> first_lists_of_replicas(const BusContext& bus) {
   CopyList list = list_without_replicas(bus);
   for (const PeerInfo& peer : bus.replication.copy.peers) {
     if (list.backup_count > 0 && is_own_replica(bus, peer) && peer.late_ms < kDropAfterMs)
@@ -57,7 +59,13 @@ std::vector<CopyList> first_lists_of_shard(const BusContext& bus) {
   return {{list.copies}, list};
 }
 
-// It could take no part in an election, also if its replication link still works.
+std::vector<CopyList> first_lists(const BusContext& bus) {
+  if (bus.rules.roster_follows_members) return first_lists_of_members(bus);
+  return first_lists_of_replicas(bus);
+}
+
+// Returns true if the copy could take no part in an election, even if its replication link still
+// works.
 bool is_dead(const BusContext& bus, const NodeId& copy) {
   const Node* const node = bus.members.find(copy.bytes());
   return node != nullptr && node->is_failed() && !fresh_status(bus, copy);
@@ -90,10 +98,7 @@ void Leader::begin_term(BusContext& bus, uint64_t epoch) {
 
 void Leader::begin_anew(BusContext& bus) {
   bus.current_epoch = std::max(bus.current_epoch, bus.copy.promise.epoch()) + 1;
-  Roster first = {{bus.current_epoch, 1},
-                  bus.copy.group,
-                  bus.myself().id,
-                  bus.is_failover_group() ? first_lists_of_group(bus) : first_lists_of_shard(bus)};
+  Roster first = {{bus.current_epoch, 1}, bus.copy.replica_set, bus.myself().id, first_lists(bus)};
   write(bus, std::move(first), true);
   bus.actions->roster->gives_up_writes = true;
   bus.copy.has_won_term = false;
@@ -101,9 +106,11 @@ void Leader::begin_anew(BusContext& bus) {
 
 void Leader::write(BusContext& bus, Roster roster, bool is_first) {
   CopyState& copy = bus.copy;
-  ASSERT(bus.myself().is_master() && !roster.lists.empty());  // rule 2
-  ASSERT(is_first || !copy.is_deposed());                     // rule 9
-  ASSERT(is_first || roster.version.epoch == copy.term);      // rule 8
+  // Only a master writes rosters (rule 2). A deposed master must first win a new term (rule 9), and
+  // only the first roster of a term changes the epoch (rule 8).
+  ASSERT(bus.myself().is_master() && !roster.lists.empty());
+  ASSERT(is_first || !copy.is_deposed());
+  ASSERT(is_first || roster.version.epoch == copy.term);
   bus.note(describe(roster));
   if (is_first) {
     *this = {};
@@ -140,8 +147,8 @@ void Leader::advance(BusContext& bus) {
   if (copy.is_ruled && copy.term == 0) return depose(bus, "it has restarted, or is in a new shard");
   if (copy.is_deposed() || !bus.can_save) return;
   if (!copy.is_ruled && bus.settings.backup_count > 0) {
-    if (bus.myself().has_slots() || (!info.peers.empty() && !bus.is_failover_group()))
-      begin_anew(bus);
+    const bool prepares_for_slots = bus.rules.slots_move && !info.peers.empty();
+    if (bus.myself().has_slots() || prepares_for_slots) begin_anew(bus);
     return;
   }
   if (copy.term == 0) return;
@@ -151,7 +158,8 @@ void Leader::advance(BusContext& bus) {
   tell_witnesses(bus);
   if (!copy.is_ruled) return;
   const Bytes reason = reason_to_be_elected(bus);
-  reason.empty() ? change_roster(bus) : depose(bus, reason);
+  if (!reason.empty()) return depose(bus, reason);
+  change_roster(bus);
 }
 
 // All Cobnut masters hear of the roster, so that none votes for a replica that passes it over.
@@ -166,7 +174,7 @@ void Leader::tell_witnesses(BusContext& bus) {
     if (contains(round_->stored_by(), witness) || contains(refused_by_, witness)) continue;
     send_backup_message(bus, witness,
                         {.kind = BackupMessage::Kind::kTellRoster,
-                         .group = roster.group,
+                         .replica_set = roster.replica_set,
                          .data_version = {.roster = roster.version},
                          .has_backups = roster.has_backups()});
   }
@@ -238,7 +246,8 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
     if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
       add_once(list.copies, peer.id);
   std::erase_if(list.copies, [&](const NodeId& copy) {
-    return asks_to_go(bus, copy) || (bus.is_failover_group() && !contains(list.witnesses, copy));
+    const bool is_outsider = bus.rules.roster_follows_members && !contains(list.witnesses, copy);
+    return is_outsider || asks_to_go(bus, copy);
   });
   std::sort(list.copies.begin(), list.copies.end());
   return list;

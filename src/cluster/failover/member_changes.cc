@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/majority.h"
 #include "cluster/state/links.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/voters.h"
@@ -46,7 +47,7 @@ NodeIds needed_nodes(const BusContext& bus) {
   if (const Node* const owner = bus.slots.owner(0)) add_once(needed, owner->id);
   for (const NodeIds& list : bus.failover.membership.members.lists)
     for (const NodeId& id : list) add_once(needed, id);
-  if (bus.copy.roster != nullptr && bus.copy.roster->group == bus.failover.membership.group)
+  if (bus.copy.roster != nullptr && bus.copy.roster->replica_set == bus.failover.membership.group)
     for (const NodeId& id : bus.copy.roster->witnesses()) add_once(needed, id);
   for (const Peer& peer : bus.failover.peers) {
     if (!peer.is_listed || !is_reachable(bus, peer) || !is_in_own_group(bus, peer)) continue;
@@ -109,13 +110,14 @@ Node& node_of_group(BusContext& bus, const NodeId& id) {
   Node* const node =
       bus.members.add(id.bytes(), node_flag::kReplica | node_flag::kNoAddress, bus.now_ms);
   ASSERT(node != nullptr);  // The messages that name nodes are far too short to fill the table.
-  node->group = bus.failover.membership.group;
+  node->replica_set = bus.failover.membership.group;
   node->make = Node::Make::kCobnut;
   bus.changed();
   return *node;
 }
 
 void adopt_member_lists(BusContext& bus) {
+  ASSERT(bus.failover.is_formed());  // Only a formed group has lists.
   FailoverState& state = bus.failover;
   MemberLists& members = state.membership.members;
   const auto adopt = [&](const MemberLists& shown) {
@@ -124,7 +126,7 @@ void adopt_member_lists(BusContext& bus) {
     bus.changed();
   };
   const Roster* const roster = bus.copy.roster.get();
-  if (roster != nullptr && roster->group == state.membership.group &&
+  if (roster != nullptr && roster->replica_set == state.membership.group &&
       roster->version > members.version)
     adopt(MemberLists::of(*roster));
   for (const Peer& peer : state.peers)
@@ -135,6 +137,7 @@ void adopt_member_lists(BusContext& bus) {
 
 // A loading node knows no roster, so it cannot tell which nodes that needs.
 void update_table(BusContext& bus) {
+  ASSERT(bus.failover.is_formed());
   const NodeIds needed = needed_nodes(bus);
   for (const NodeId& id : needed) node_of_group(bus, id);
   for (const Peer& peer : bus.failover.peers) {
@@ -165,9 +168,10 @@ NodeIds wanted_members(const BusContext& bus) {
   add_newcomers(bus, wanted);
   drop_unlisted(bus, wanted);
   const auto answers = [&](const NodeId& id) { return has_answered_lately(bus, id); };
-  const bool keeps_lease =
-      2 * static_cast<size_t>(std::ranges::count_if(wanted, answers)) > wanted.size();
+  const auto answering = static_cast<size_t>(std::ranges::count_if(wanted, answers));
+  const bool keeps_lease = answering >= majority_of(wanted.size());
   if (!keeps_lease || !is_heard_by_most(bus)) wanted = unchanged;
+  ASSERT(contains(wanted, bus.myself().id));  // Only a successor removes a master (rule 8).
   std::sort(wanted.begin(), wanted.end());
   return wanted;
 }

@@ -1,4 +1,4 @@
-// What slots and the lease of a master mean for a command. The slot of "a" is 15495.
+// Tests how slot states and a master's lease affect commands. The slot of "a" is 15495.
 #include "executor/admission/redirects.h"
 
 #include <doctest/doctest.h>
@@ -81,7 +81,8 @@ TEST_CASE_FIXTURE(ClusterHarness,
   CHECK_EQ(turn(), "-CLUSTERDOWN The cluster is down\r\n");
 }
 
-TEST_CASE_FIXTURE(ClusterHarness, "slots: shard channels end when their slot leaves the group") {
+TEST_CASE_FIXTURE(ClusterHarness,
+                  "slots: shard channels end when their slot leaves the replica set") {
   server.channels.subscribe(*client, ChannelKind::kShardChannel, "a");
   server.channels.subscribe(*client, ChannelKind::kShardChannel, "b");
   set_slot("b", kOfMaster);

@@ -19,12 +19,13 @@ namespace {
 constexpr int64_t kWarningPeriodMs = 60'000;
 constexpr size_t kLookupsMax = 64;  // at a time, since each has a thread
 constexpr int64_t kLookupConnectMs = 5000;
-constexpr int64_t kLoginMsMax = 5000;  // with the handshakes of TCP and TLS
+constexpr int64_t kLoginMsMax = 5000;  // includes the handshakes of TCP and TLS
 
-// So few that they leave descriptors to nodes and clients (main/descriptors.h).
+// Limits the incoming links that have sent no message yet, so that they leave file descriptors for
+// nodes and clients (main/descriptors.h).
 size_t silent_links_max() { return std::min(descriptor_limit() / 16, BusSockets::kLinksMax / 4); }
 
-// "::1" of "[::1]:7001". Empty: the peer has gone already.
+// Returns the IP of an address, such as "::1" for "[::1]:7001". It is empty if the peer has gone.
 std::string ip_of(const std::string& address) {
   const std::string host = address.substr(0, address.rfind(':'));
   if (host == "?") return {};
@@ -38,27 +39,23 @@ bool is_known_to_state(const BusLink& link) { return link.is_outgoing() || !link
 // ---- listeners
 
 Status BusSockets::listen(const Options& options) {
-  Listener::Owner& owner = *this;
-  for (const std::string& address : options.bind) {
-    Result<std::optional<int>> fd = listen_tcp(address, bus_port_of(options), options.tcp_backlog);
-    if (!fd.ok()) return Error{"the cluster bus (cluster-port): " + fd.error()};
-    if (*fd) listeners_.push_back(std::make_unique<Listener>(owner, **fd, false));
-  }
+  if (const Status listens = follow_bind(options, bus_port_of(options)); !listens.ok())
+    return Error{"the cluster bus (cluster-port): " + listens.error()};
   if (listeners_.empty()) return Error{"the cluster bus cannot listen: no bind address exists"};
   return Ok{};
 }
 
-void BusSockets::start() {
-  for (const auto& listener : listeners_) listener->start(loop_);
+Status BusSockets::follow_bind(const Options& options, int64_t port) {
+  return listeners_.listen(options.bind, {{port}}, options.tcp_backlog);
 }
 
 void BusSockets::stop() {
   lookups_.clear();
-  for (const auto& listener : listeners_) listener->close();
+  listeners_.close();
   for (const auto& [id, link] : links_) link->close();
 }
 
-void BusSockets::on_accept(int fd, bool) {
+void BusSockets::on_accept(int fd, Transport) {
   const SocketAddresses peer = peer_of(fd, false);
   const std::string ip = ip_of(peer.address);
   const bool fits = fits_descriptor_budget(fd);
@@ -88,8 +85,6 @@ void BusSockets::close_oldest_silent() {
 
 void BusSockets::on_accept_error(int error) {
   if (may_warn()) log::warning("cluster", "the bus cannot accept a link: %s", strerror(error));
-  are_listeners_paused_ = true;
-  for (const auto& listener : listeners_) listener->pause();
 }
 
 // Peers must not be able to fill the log.
@@ -172,7 +167,7 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
     link.is_outgoing() ? guard_.report_call(*link.login(), why, loop_.now_ms())
                        : guard_.report_answer(*link.login(), why, loop_.now_ms());
   } else {
-    // A wrong certificate stays so.
+    // TLS errors and forged messages are worth a warning: a wrong certificate will not fix itself.
     const bool matters = Bytes(why).starts_with("TLS") || Bytes(why) == BusLink::kForgedMessage;
     (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
                                                         link.peer_address().c_str(), why);
@@ -200,7 +195,7 @@ void BusSockets::on_message(BusLink& link, Bytes raw) {
   pause_reading(link);
 }
 
-// False: the state takes no message now.
+// Passes a message to the state. Returns false if the state accepts none now, during a transaction.
 bool BusSockets::take(BusLink& link, Bytes raw) {
   BusMessage message;
   const ReadError error = read_message(raw, &message);
@@ -211,7 +206,7 @@ bool BusSockets::take(BusLink& link, Bytes raw) {
   const bool publishes =
       message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;
   if (publishes && channels_.is_full())
-    pause_reading(link);  // it waits like a client that publishes (C3)
+    pause_reading(link);  // subscribers are behind, so the peer waits like a publishing client (C3)
   return state_.receive({link.id(), &message});
 }
 
@@ -255,8 +250,7 @@ void BusSockets::begin_turn() {
 void BusSockets::tick() {
   stats_changed_ = true;  // the lengths of the queues
   if (rules_.login.is_required) check_logins();
-  if (!std::exchange(are_listeners_paused_, false)) return;
-  for (const auto& listener : listeners_) listener->resume();
+  listeners_.tick();
 }
 
 // ACL DELUSER closes the links of that user, as it closes its clients.
@@ -271,6 +265,7 @@ void BusSockets::check_logins() {
 }
 
 void BusSockets::end_turn() {
+  listeners_.update();
   std::erase_if(lookups_, [](const auto& each) { return each.second.has_ended; });
   if (are_links_paused_ && postponed_.empty() && !channels_.is_full()) {
     are_links_paused_ = false;

@@ -27,7 +27,7 @@ Error still_moving(uint16_t slot) {
   return {"The atomic migration of hash slot " + to_text(slot) + " has not ended yet"};
 }
 
-// The usual spelling of an IP. Empty: the text is none.
+// Returns the usual spelling of an IP address, or an empty text if `text` is no IP address.
 std::string canonical_ip(const std::string& text) {
   if (text.find('\0') != std::string::npos) return {};
   for (const int family : {AF_INET, AF_INET6}) {
@@ -172,7 +172,7 @@ struct AdminExecutor {
     if (myself.is_master()) return done();
     bus.note("This node leaves master " + myself.master->label() + ", and is now an empty master");
     become_empty_master();
-    myself.group = NodeId(bus.random_id());
+    myself.replica_set = NodeId(bus.random_id());
     bus.announces = true;
     return done();
   }
@@ -214,7 +214,7 @@ struct AdminExecutor {
       bus.witnessed.clear();
       bus.members.rename(myself, bus.random_id());
     }
-    if (reset.is_hard || was_replica) myself.group = NodeId(bus.random_id());
+    if (reset.is_hard || was_replica) myself.replica_set = NodeId(bus.random_id());
     bus.note("This node has left its cluster. Its id is " + myself.id.text());
     return done();
   }
@@ -256,8 +256,9 @@ struct AdminExecutor {
     using Step = request::MigrateSlots::Step;
     if (!myself.is_master()) return Error{"This node is no master"};
     const SlotSet slots = slots_in(open.ranges);
-    const std::optional<NodeId> source =
-        open.source_group.empty() ? std::nullopt : std::optional(NodeId(open.source_group));
+    const std::optional<NodeId> source = open.source_replica_set.empty()
+                                             ? std::nullopt
+                                             : std::optional(NodeId(open.source_replica_set));
     if (open.step == Step::kGive) give_slots(bus, slots);
     if (open.step == Step::kTake) take_slots(bus, slots, source);
     if (open.step == Step::kSettle) settle_slots(bus, slots);

@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kAttemptsMax = 8;
 constexpr int64_t kPollMsMin = 10, kPollMsMax = 100;
-constexpr int64_t kGroupTurnMs = 10;  // about two elections
+constexpr int64_t kReplicaSetTurnMs = 10;  // This is about as long as two elections take.
 constexpr int64_t kRankTurnMs = 1000;
 // When a partition heals, the master and better replicas get this long to show up too.
 constexpr int64_t kAfterCutMs = 1000;
@@ -36,7 +36,7 @@ Bytes reason_to_refuse(const BusContext& bus, const Node& candidate, const BusMe
   return {};
 }
 
-// Empty: this replica may ask for votes.
+// Returns why this replica may not ask for votes, or an empty text.
 Bytes obstacle_to_running(const BusContext& bus) {
   const BusSettings& settings = bus.settings;
   if (settings.replica_no_failover) return "cluster-replica-no-failover is set";
@@ -50,14 +50,14 @@ Bytes obstacle_to_running(const BusContext& bus) {
 }
 
 bool reaches_most_masters(const BusContext& bus) {
-  const size_t silent = std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
-    return node->has_slots() && bus.since(node->heard_ms) >= bus.timeout_ms();
-  });
-  return bus.slots.owners() - silent >= bus.slots.quorum();
+  const auto is_silent = [&](const Node& node) {
+    return bus.since(node.heard_ms) >= bus.timeout_ms();
+  };
+  return are_most_masters_left(bus, is_silent);
 }
 
-// How many replicas of the group come before this one.
-int64_t rank_in_group(const BusContext& bus) {
+// Returns how many replicas of the same master have a better claim to replace it than this one.
+int64_t rank_among_replicas(const BusContext& bus) {
   const Node& myself = bus.myself();
   const uint64_t offset = bus.replication.offset;
   return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
@@ -69,8 +69,8 @@ int64_t rank_in_group(const BusContext& bus) {
 
 }  // namespace
 
-int64_t group_delay_ms(const BusContext& bus) {
-  return kGroupTurnMs * std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
+int64_t replica_set_delay_ms(const BusContext& bus) {
+  return kReplicaSetTurnMs * std::ranges::count_if(bus.members.failing(), [&](const Node* node) {
            return node->has_slots() && node->id < bus.myself().head().id;
          });
 }
@@ -84,7 +84,8 @@ void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
   const std::string subject =
       candidate.label() + " in epoch " + std::to_string(request.current_epoch);
   if (!reason.empty()) return bus.note("No vote for " + subject + ": " + std::string(reason));
-  ASSERT(bus.can_save);  // I26
+  ASSERT(bus.can_save);                                 // The vote must reach the disk (I26).
+  ASSERT(request.current_epoch > bus.last_vote_epoch);  // A voter votes once in an epoch.
   bus.note("Voting for " + subject);
   bus.last_vote_epoch = request.current_epoch;
   bus.changed();
@@ -140,8 +141,8 @@ bool Election::is_our_turn(BusContext& bus) {
     began_ms_ = bus.now_ms;
     jitter_ms_ = kRankTurnMs / 2 + bus.random_below(kRankTurnMs / 2);
   }
-  const int64_t rank = rank_in_group(bus);
-  const int64_t delay_ms = rank == 0 ? group_delay_ms(bus) : jitter_ms_ + rank * kRankTurnMs;
+  const int64_t rank = rank_among_replicas(bus);
+  const int64_t delay_ms = rank == 0 ? replica_set_delay_ms(bus) : jitter_ms_ + rank * kRankTurnMs;
   if (begins)
     bus.note("Start of election delayed for " + to_text(delay_ms) + " ms (rank #" + to_text(rank) +
              ", offset " + std::to_string(bus.replication.offset) + ")");
@@ -149,11 +150,11 @@ bool Election::is_our_turn(BusContext& bus) {
 }
 
 void Election::ask(BusContext& bus, bool is_forced) {
-  ASSERT(bus.can_save);  // I26
+  ASSERT(bus.can_save);  // The new epoch must reach the disk (I26).
   if (attempts_.size() == kAttemptsMax) {
     bus.note("Failover attempt expired: epoch " + std::to_string(attempts_.front().epoch) +
              " brought " + std::to_string(attempts_.front().voters.size()) + " of " +
-             std::to_string(bus.slots.quorum()) + " votes");
+             std::to_string(votes_to_win(bus)) + " votes");
     attempts_.pop_front();
   }
   attempts_.push_back({bus.current_epoch, bus.now_ms, is_forced});

@@ -1,19 +1,22 @@
 #include "cluster/state/stopping.h"
 
-#include "cluster/backups/group.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/group_status.h"
 #include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kReconnectMs = 1000;  // a node that has just started is linked by then
-constexpr int64_t kPongMs = 5;          // between two looks for an answer
-constexpr int64_t kStayMs = 1000;       // nodes that stop together have got their signals by then
-constexpr int64_t kReleaseMs = 1000;    // a change of the roster needs far less
+// A node that has just started has opened its links after this time.
+constexpr int64_t kReconnectMs = 1000;
+constexpr int64_t kPongMs = 5;  // The node looks this often for the answers to its pings.
+// Nodes that stop together have all got their signals after this time.
+constexpr int64_t kStayMs = 1000;
+// A master gets this long to change its roster, which normally takes far less.
+constexpr int64_t kReleaseMs = 1000;
 
-bool is_group_peer(const BusContext& bus, const Node& node) {
-  return is_in_own_group(bus, node) && !node.has(node_flag::kHandshake) && !node.only_votes &&
+bool is_other_copy(const BusContext& bus, const Node& node) {
+  return is_in_own_replica_set(bus, node) && !node.has(node_flag::kHandshake) && !node.only_votes &&
          !(bus.copy.is_ruled && node.make == Node::Make::kOther);
 }
 
@@ -30,11 +33,12 @@ bool has_all_keys(const BusContext& bus, const Node& node) {
   return data_version.is_whole && is_listed;
 }
 
-// Only a node counts that has answered a ping of `since_ms` or later.
+// Returns true if this node has keys that no other copy has. Another copy counts only if it has
+// answered a ping that left at `since_ms` or later.
 bool is_last_copy(const BusContext& bus, int64_t since_ms = kNever) {
   return (bus.replication.has_keys || bus.replication.replaces_keys) &&
          std::ranges::none_of(bus.members.others(), [&](const auto& node) {
-           return is_group_peer(bus, *node) && has_all_keys(bus, *node) &&
+           return is_other_copy(bus, *node) && has_all_keys(bus, *node) &&
                   node->answered_ping_ms >= since_ms;
          });
 }
@@ -42,11 +46,12 @@ bool is_last_copy(const BusContext& bus, int64_t since_ms = kNever) {
 // The other copy may have ended a moment ago, and its links may still look open.
 void ask_copies(BusContext& bus) {
   for (const auto& node : bus.members.others())
-    if (is_group_peer(bus, *node)) ping(bus, *node);
+    if (is_other_copy(bus, *node)) ping(bus, *node);
   bus.tick_at(bus.now_ms + kPongMs);
 }
 
-// Without this replica, the replies of its master would wait until the witnesses let it be dropped.
+// Returns true if the replies of this replica's master would wait without it, until the witnesses
+// let the master drop it.
 bool holds_up_replies(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.master == nullptr || !myself.master->is_connected || bus.copy.roster == nullptr)
@@ -61,10 +66,9 @@ bool holds_up_replies(const BusContext& bus) {
 
 void Stopping::begin(BusContext& bus, Handover& handover, const input::Stop& stop) {
   *this = {};
-  const bool is_outside_group =
-      bus.is_failover_group() && (!bus.failover.is_formed() || is_removed(bus));
-  if (is_outside_group ||
-      (!stop.fails_over && bus.settings.seeds.empty() && bus.settings.backup_count == 0)) {
+  const bool stops_gracefully =
+      stop.fails_over || !bus.settings.seeds.empty() || bus.settings.backup_count != 0;
+  if (!stops_gracefully || is_outside_its_group(bus)) {
     bus.actions->may_stop = true;
     return;
   }
@@ -98,23 +102,23 @@ bool Stopping::awaits_copy(const BusContext& bus) const {
   const bool awaits_links =
       bus.replication.copy.offered == Trust::kNone && bus.since(began_ms_) < kReconnectMs;
   return std::ranges::any_of(bus.members.others(), [&](const auto& node) {
-    return is_group_peer(bus, *node) && (awaits_links || bus.since(node->heard_ms) < kReconnectMs ||
+    return is_other_copy(bus, *node) && (awaits_links || bus.since(node->heard_ms) < kReconnectMs ||
                                          (node->is_connected && !node->is_failing()));
   });
 }
 
-// A backup acknowledges writes until its master does without it, so no reply waits. But a group
-// that stops as a whole keeps its roster. Either copy can then be elected after the restart.
+// A backup acknowledges writes until its master does without it, so no reply waits. But a replica
+// set that stops as a whole keeps its roster. Either copy can then be elected after the restart.
 bool Stopping::awaits_release(BusContext& bus) const {
   if (master_goes_too_ || !holds_up_replies(bus) || is_last_copy(bus)) return false;
   const int64_t waited_ms = bus.since(handed_ms_);
-  return waited_ms < kStayMs || (waited_ms < kStayMs + kReleaseMs && !may_leave_group(bus));
+  return waited_ms < kStayMs || (waited_ms < kStayMs + kReleaseMs && !may_leave_replica_set(bus));
 }
 
 // A master that has handed over learns its successor's replication id from the first link. Without
 // that, its next start would need a full sync.
 bool Stopping::awaits_link(const BusContext& bus) const {
-  return bus.is_failover_group() && was_master_ && !bus.myself().is_master() &&
+  return bus.rules.protects_partial_resync && was_master_ && !bus.myself().is_master() &&
          bus.replication.link_down_ms != 0 && bus.since(handed_ms_) < kReconnectMs;
 }
 

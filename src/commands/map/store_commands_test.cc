@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "cluster/runtime/group_data.h"
+#include "cluster/runtime/replica_set_data.h"
 #include "commands/testing/test_server.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
@@ -475,11 +475,11 @@ TEST_CASE_FIXTURE(WrittenThrough,
   CHECK(second.next_signal(0) != nullptr);
 }
 
-TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and group records go with the membership") {
+TEST_CASE_FIXTURE(StoredMap, "O12: keys, outbox and replica set records go with the membership") {
   run("set m:a 1");
-  REQUIRE(server.group_records.set(nullptr, "name", "text"));
+  REQUIRE(server.replica_set_records.set(nullptr, "name", "text"));
   const TicketPointer ticket = outbox_of("m:a").ticket(Key("m:a"));
-  cluster::drop_group_data(server, nullptr);
+  cluster::drop_replica_set_data(server, nullptr);
   CHECK(run("dbsize") == ":0");
   CHECK(server.side_data.empty());
   CHECK(server.stores.outbox_keys() == 0);
