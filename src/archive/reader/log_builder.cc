@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <utility>
 
 #include "archive/format/manifest_text.h"
 #include "base/files.h"

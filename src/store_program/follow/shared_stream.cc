@@ -1,7 +1,6 @@
 #include "store_program/follow/shared_stream.h"
 
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>

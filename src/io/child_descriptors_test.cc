@@ -1,4 +1,4 @@
-#include "store/child_descriptors.h"
+#include "io/child_descriptors.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>
@@ -7,7 +7,7 @@
 
 #include <string>
 
-namespace cobnut::store {
+namespace cobnut {
 namespace {
 
 bool ends_well(pid_t child) {
@@ -44,4 +44,4 @@ TEST_CASE("child descriptors: they may swap or keep their numbers, and no other 
 }
 
 }  // namespace
-}  // namespace cobnut::store
+}  // namespace cobnut
