@@ -84,7 +84,8 @@ void Archiver::begin_history_if_due() {
     health_.recover(Health::kHistory);
     return;
   }
-  // The next history waits for a rewrite, which may be replacing the file that made the last fail.
+  // If the last history has failed, the next one waits for a running AOF rewrite to end, because
+  // the rewrite may be replacing the file that caused the failure.
   const bool awaits_rewrite = next_history_ms_.load() != 0 && server_.aof.compaction_runs.load();
   if (!obstacle().empty() || awaits_rewrite || monotonic_clock_ms() < next_history_ms_.load())
     return;

@@ -186,9 +186,9 @@ bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_
 // Returns true if the step waits for its delay, for its client's pipeline, or for an earlier step
 // of its key.
 //
-// A step that is not in doubt does not share a batch with one of its key that is. Otherwise each
-// attempt during an outage would put one more step of a hot key in doubt, and no change merges into
-// such a step.
+// A step is in doubt if an earlier attempt may have stored it. Later steps of its key do not share
+// its batch, unless they are in doubt too. Otherwise each attempt during an outage would put one
+// more step of a hot key in doubt, and since no change merges into such a step, they would pile up.
 bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_ms) {
   if (is_young_delete(item, now_ms)) return true;
   if (item.after != nullptr && item.after->is_awaited(now_ms) &&
@@ -202,8 +202,9 @@ bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_
          (previous->is_in_doubt && !item.is_in_doubt);
 }
 
-// A batch whose answer is lost is sent again. So none of its deletes may destroy what another unit
-// of it writes (O20).
+// Returns true if the step may not join the batch that is being built. A batch whose answer is lost
+// is sent again, so none of its deletes may destroy a row that another unit of the batch writes
+// (O20).
 bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
   if (item.kind == OutboxStep::Kind::kDelete)
     return (relations.reached[item.map] & walk.written).any();
@@ -214,12 +215,13 @@ bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
 std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t now_ms) {
   hurry();
   Walk walk;
-  // A delete cannot protect the rows of refused writes in a map that may not send, so it waits.
+  // A delete must not cascade to the row of a refused write (O15). That cannot be ensured while the
+  // refused write's map may not send, so the steps that depend on that map wait.
   for (const uint64_t id : held_) {
     const Item& held = items_.at(id);
     if (!maps[held.map].is_open) walk.passed.set(lane_of(held.map, OutboxStep::Kind::kPlain));
   }
-  // A request stands at the place of its last step.
+  // A write-through request is ordered among the other steps by the position of its last step.
   Lane requests;
   for (const auto& [unit, items] : requests_)
     requests.emplace(place_of(*items.back()), items.back());
@@ -283,8 +285,9 @@ bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
   });
 }
 
-// A refused write is tried again after the changes that were pending then, and again whenever
-// another failed write has been stored since. When none can be, it is doomed.
+// Returns true if it is time to retry a failed unit, or to give it up. Most failures wait for their
+// retry time. A write that the store has refused may need the rows of other writes, so it waits for
+// the changes that were pending when it was refused.
 bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progress& progress,
                          int64_t now_ms) {
   const RetryState& state = trouble.retry_state;
@@ -301,8 +304,10 @@ bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progres
          (progress.others_tried >= *trouble.horizon || now_ms >= state.retry_ms);
 }
 
-// Retries change their direction with each failure. So a chain of rows that refer to each other
-// passes in two rounds, whichever way it runs.
+// A refused write gets one retry, and another whenever some other failed write has been stored
+// since. Once none of the writes that it may depend on can get another try, it is given up. The
+// order of retries is reversed after each failure, so a chain of rows that refer to each other is
+// stored within two rounds, whichever way the references point.
 std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress, int64_t now_ms) {
   std::vector<Item*> best, hopeless;
   std::tuple<bool, uint32_t, uint64_t> best_rank;

@@ -54,7 +54,9 @@ class ChangeQueue {
   // steps.
   static uint64_t unit_of_request(uint64_t request) { return request | uint64_t{1} << 63; }
 
-  // What is known of a unit that has failed by itself. Such a unit is sent alone from then on.
+  // Holds the retry state of a unit (one write-behind step, or the write-throughs of one request)
+  // whose failure was its own, and not that of another step in its batch. Such a unit is sent in a
+  // batch of its own from then on.
   struct Trouble {
     RetryState retry_state;
     bool is_under_way = false;  // whether it is running as the writer's slow write

@@ -16,7 +16,7 @@ namespace {
 // How long a refused write-behind waits for other writes that it may depend on.
 constexpr int64_t kRefusalWaitMs = 60'000;
 constexpr int64_t kPauseRetryMs = 100;
-// When so many keys have failed in a row, the store is more likely to blame than they are.
+// When more keys than this have failed in a row, the fault is taken to be the store's, not theirs.
 constexpr uint32_t kFailedKeysMax = 8;
 
 using Answer = OutboxEntry::Answer;
@@ -42,7 +42,9 @@ void Settlement::for_each_held(std::span<SentStep> steps, uint64_t role_epoch, F
                   }
                   queue_.remove(sent.item.id);
                   if (!sent.is_judged || shard.outbox.find(sent.key) != nullptr) return;
-                  // MAP.STORE DROP has taken it meanwhile, and a load may have read the older row.
+                  // MAP.STORE DROP has removed the entry while its step was being sent. A load may
+                  // have read the row from before that write, so the load and the key are
+                  // discarded.
                   shard.fetches.cancel(sent.key);
                   if (!is_paused(shard)) sent.map->context.forget(shard, Key(sent.key), effects);
                 });
@@ -113,7 +115,8 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   trouble.is_doomed = decision.gives_up && map.is_through();
   if (decision.is_parked) queue_.park(sent.item);
   if (decision.is_key_specific || map.context.stops.load()) return decision.is_key_specific;
-  // A write-through that the store fails gets its error soon, so it needs no outage to end it.
+  // Only a unit's first failure adds to a run of failures that leads to an outage. The store's
+  // error for a write-through does not, because its client soon gets that error anyway.
   const bool counts = is_first && !(map.is_through() && failure.kind == FailureKind::kFailed);
   map.context.health.note_failure(
       StoreHealth::kWrites,
@@ -121,9 +124,9 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   return false;
 }
 
-// A violated constraint may hold once other pending writes are stored, so the unit is parked and
-// retried after them. A write-through to a SQL store has had all writes of its request, and does
-// not wait for others.
+// Handles a unit that the store has refused. A violated constraint may hold once other pending
+// writes are stored, so the unit is parked and retried after them. A write-through to a SQL store
+// does not wait for other writes, because its transaction already had all writes of its request.
 void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
   MapWriter& map = *sent.map;
   bool has_new_columns = false;
@@ -139,7 +142,8 @@ void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
                                                     : kRefusalWaitMs)};
     trouble.horizon = server_.stores.last_number();
   }
-  // A write whose key has just expired is sent with that time, which finds its expired row.
+  // A retry may succeed if the table's columns have changed, or if the key has just expired. In the
+  // second case the retry carries the past expiry time, and so matches the expired row.
   const int64_t expiry_ms = sent.change->row.expiry_ms;
   const bool may_pass = has_new_columns || (state.failures == 0 && sent.change->keeps_expiry &&
                                             expiry_ms != kNoExpiry && expiry_ms <= wall_clock_ms());
@@ -176,18 +180,21 @@ void Settlement::note_stored(Held& held) {
     entry.outcome = {};
     settle_entry(map, held.shard, held.key, held.effects);
   } else if (map.store.source.follows) {
-    // The stored part must no longer hide the row, although the entry stays (F6).
+    // The entry stays for its later steps. But other programs may have changed the row, so the
+    // follower must treat the key as if the store had reported it (F6).
     map.store.note_outdated(held.key.bytes);
   }
-  // The row has got values that the key lacks, so a write that names one loads the row first (O17).
+  // The store has filled columns with defaults that the cached key lacks. Forgetting when the key
+  // was loaded makes a later write to such a column reload the row first (O17).
   if (held.sent.result.has_defaults && held.shard.outbox.find(held.key.bytes) != nullptr) {
     held.shard.origins.set(held.key.bytes, {});
     held.shard.fetches.cancel(held.key.bytes);
   }
 }
 
-// A failed write-behind joins the next step of its key if it is parked. It always does so for a
-// store other than SQL, which gets only the last value of a key.
+// Handles a step that has failed. A write-behind step is merged into the next step of its key if it
+// is parked, which means that other steps no longer wait for it. For a store other than SQL it is
+// always merged, because such a store gets only the last value of a key.
 void Settlement::note_failure(Held& held) {
   const ChangeQueue::Trouble* const trouble =
       held.sent.is_judged ? queue_.find_trouble(held.sent.item.unit) : nullptr;
@@ -219,7 +226,8 @@ void Settlement::note_changed(Held& held) {
     record_outbox_entry(server_, held.key, held.effects);
     held.shard.fetches.cancel(held.key.bytes);
     sent.map->context.forget(held.shard, held.key, held.effects);
-    // A row that keeps changing must not fail the batches of other keys.
+    // From the second recomputation on, the step is sent alone, so that a row that keeps changing
+    // does not fail the batches of other keys.
     if (item->was_recomputed) queue_.trouble_of(item->unit);
     item->was_recomputed = true;
   } else if (held.entry.is_through) {
@@ -284,8 +292,8 @@ void Settlement::give_up(StepBatch& batch) {
   for (const SentStep& sent : batch.steps) sent.map->store.note_change();
 }
 
-// The later steps of the key that may have built on this one fail with it, and so do their requests
-// (O13).
+// Gives up a write-through step, and reports the failure to its clients. Later steps of the key
+// that may have been computed from its value fail too, and so do their requests (O13).
 void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
   OutboxEntry& entry = held.entry;
   MapWriter& map = *held.sent.map;
@@ -313,9 +321,10 @@ void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
 
 // ---- entries
 
-// Removes an entry that has its answer, or sets it aside. That counts as a write, so it waits while
-// writes are paused. A predecessor's write-through is removed only here, after the fence, because
-// its batch may still land until then.
+// Removes an outbox entry whose outcome is known, or sets it aside if it is a refused write-behind.
+// Either counts as a write, so it is postponed while writes are paused. A write-through entry from
+// the previous master is removed only here, after this node has fenced, because until then that
+// master's batch may still reach the store.
 void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   if (is_paused(shard)) {
@@ -323,7 +332,8 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
     return;
   }
   if (entry.answer == Answer::kRefused && !entry.is_through) {
-    // The text of a store's error must not be mistaken for a reason why an entry is outdated (O9).
+    // Certain texts mark an entry as outdated (O9). If the store's error happens to equal one, an
+    // added period keeps the two apart.
     const std::string& cause = entry.outcome.error;
     const bool is_reason = std::ranges::count(outdated::kAll, cause) > 0;
     return set_outbox_entry_aside(server_, key, cause + (is_reason ? "." : ""), effects);

@@ -97,7 +97,8 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
     }
   }
   if (!has_hashes) add(mget);
-  // The expiry also tells a row of NULLs from none, which only a write needs to know.
+  // PEXPIRETIME also distinguishes a row whose columns are all NULL from a missing row. A SQL
+  // mirror without an expiry column needs that only if it writes.
   const bool asks_expiry =
       !source_.mirrors || !source_.is_sql() || store_.has_expiry || store_.writes();
   for (const Bytes key : keys.first(asks_expiry ? keys.size() : 0))
@@ -131,11 +132,12 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
   return source_.socket_path().empty() ? std::nullopt : redis_.complete(incomplete, has_hashes);
 }
 
-// Sets the expiry of each write of this link. Only PUT can leave that of the row alone. For other
-// stores, a write that keeps the expiry has to ask first.
+// Decides which expiry time to send with each write of this link. A PUT command can leave the row's
+// expiry unchanged. A write of the whole row cannot, so if it must keep the expiry, this function
+// first reads that from the store.
 //
-// A row that has expired meanwhile is absent. Its key has then expired too, and that time keeps the
-// row from coming back.
+// If the row has expired meanwhile, the store reports it as missing. Its key has then expired too.
+// The write carries the key's past expiry time, so that it does not bring the row back.
 MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
   const int64_t now_ms = wall_clock_ms();
   std::vector<RowWrite*> asking;
@@ -173,8 +175,9 @@ bool StoreLink::sends_parts(const RowChange& change) const {
          (change.scope != RowChange::Scope::kWhole || change.row.kind == StoreRow::Kind::kString);
 }
 
-// Makes the write depend on the values that it has built on (O19). A client that has created the
-// key has built on a row without values.
+// Adds a WAS condition for each old value that the write was computed from, so that the store takes
+// the write only if the row still has that value (O19). If a client has created the key, the
+// condition is that the column has no value.
 void StoreLink::add_conditions(const RowWrite& write) {
   const RowChange& change = *write.change;
   for (const RowChange::Basis& basis : change.bases) {
@@ -292,7 +295,8 @@ MaybeStoreFailure StoreLink::end_write(std::span<const RowWrite> writes,
     if (rest.size() < write.commands) return broken(kUnexpected);
     const auto own = rest.first(write.commands);
     rest = rest.subspan(write.commands);
-    // A new key whose own fields are gone again gets no row, and so must lose its defaults too.
+    // If a client has created a key and then removed all fields that it set, the store inserts no
+    // row. The key must then also lose the column defaults that it was given.
     const bool is_new = write.change->scope >= RowChange::Scope::kCreate;
     RowWriteResult& result = results->emplace_back(RowWriteResult{
         first_error(own),
@@ -336,7 +340,9 @@ MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
   return std::nullopt;
 }
 
-// The first link's answer waits meanwhile, so a full pooler must not take the usual timeout.
+// Lets this connection share the lock that the writer's first connection holds. The reply on the
+// first connection is not read meanwhile. So the timeout is short, in case a connection pooler has
+// no free connection.
 MaybeStoreFailure StoreLink::join(Bytes name, Bytes owner) {
   constexpr int64_t kJoinMs = 2000;
   fenced_on_ = 0;
@@ -402,7 +408,8 @@ int64_t StoreLink::usual_timeout_ms() const {
   return std::max(kDriverLeastMs, store_.tuning.timeout_ms.load());
 }
 
-// A link that has fenced never gets a new connection silently.
+// Sends the commands that were added. If the link has fenced and has since lost that connection,
+// the request fails instead of reconnecting, because a new connection would not hold the lock.
 void StoreLink::ask(int64_t timeout_ms, bool selects_map) {
   MaybeStoreFailure failed = connection_.prepare(program_, timeout_ms, fenced_on_);
   if (!failed && selects_map) failed = select_map();

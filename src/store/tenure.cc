@@ -63,7 +63,7 @@ size_t Tenure::expected_replicas() const {
   return replicas_;
 }
 
-// A replica that connects again may be listed twice for a while.
+// Counts distinct addresses, because a replica that reconnects may be listed twice for a while.
 size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   const Replication* const replication = server_.replication.replication;
   if (replication == nullptr || server_.cluster.has_bus()) return 0;
@@ -76,8 +76,10 @@ size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   return heard.size();
 }
 
-// Returns true if the next start may trust the AOF. With a cluster bus, a replica restarts as a
-// replica, so its entries are judged only when it is promoted.
+// Returns true if, after a restart, the outbox entries in the AOF may still be sent to the stores,
+// because no other server can have written there. For a replica this is true only with a cluster
+// bus: it then restarts as a replica, and whether its entries are outdated is decided when it is
+// promoted.
 bool Tenure::is_current() const {
   const Stores& stores = server_.stores;
   const uint64_t role_epoch = server_.replication.role_epoch.load();

@@ -29,9 +29,9 @@ class Tenure {
   bool has_moved() const { return has_moved_; }      // whether the last run had another owner
   bool was_current() const { return was_current_; }  // whether the last run's AOF can be trusted
 
-  // Returns how many replicas this master should have. One that has gone is expected until the
-  // stores have worked for another minute. If it had been promoted, it would have fenced this
-  // server by then.
+  // Returns how many replicas this master expects to be connected. A replica that has disconnected
+  // still counts until the stores have been up for another minute. If that replica had been
+  // promoted, it would have locked this server out of the stores by then.
   size_t expected_replicas() const;
   // Returns how many connected replicas were heard since this monotonic time.
   size_t replicas_heard_since(int64_t since_ms) const;

@@ -63,8 +63,9 @@ bool WriterSession::has_unsent_entries() const {
   return load.keys.load() > load.set_aside.load();
 }
 
-// Returns false if a further replica is missing at `until_ms`, and so may have been promoted.
-// Returns nothing while it is too early to tell.
+// Checks whether the expected replicas have been heard since `heard_since_ms`. Returns true if no
+// more are missing than at the last check. Otherwise it returns nothing before `until_ms`, and
+// false from then on, because a missing replica may have been promoted.
 std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int64_t until_ms,
                                                      int64_t now_ms) {
   const size_t expected = server_.cluster.has_bus() ? 0 : context_.tenure.expected_replicas();
@@ -104,7 +105,8 @@ bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
   if (!pending_takeover_) return is_role_judged_;
   context_.store.progress.taken_over.store(UINT64_MAX);
   if (!take_over(context_, role_epoch, *pending_takeover_)) return false;
-  // The next start will trust the AOF from here on. So the disk must know what was set aside.
+  // After note_takeover(), a restart trusts the AOF. So the records that set outdated entries aside
+  // must be on disk first.
   const bool awaits_disk =
       !pending_takeover_->stale_reason.empty() && server_.aof.gates_replies.load();
   const uint64_t position = awaits_disk ? server_.aof.log->appended() : 0;
@@ -126,10 +128,10 @@ void WriterSession::suspect_other_writer() {
   pending_takeover_ = Takeover{.stale_reason = outdated::kReplaced};
 }
 
-// While this node had no session, a promoted replica may have come, written and gone. Returns false
-// if no batch may go yet. Only write-behind with pending entries waits until the replicas are heard
-// again. Otherwise it is enough that they were heard recently, because write-through has waiting
-// clients.
+// Checks whether a replica may have been promoted, and have written to the store, while this node
+// had no session. Returns false if no batch may be sent yet. A write-behind map with unsent entries
+// waits until the replicas are heard again. Other maps only require that the replicas were heard
+// recently, so that write-through clients are not kept waiting.
 bool WriterSession::check_gap(int64_t now_ms) {
   if (gap_ended_ms_ == 0) return true;
   const bool waits = context_.store.source.write == StoreWrite::kBehind && has_unsent_entries();
@@ -152,7 +154,8 @@ void WriterSession::take_by_force() {
 std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) {
   Store& store = context_.store;
   answer_columns(context_.columns.asked());  // No request waits for an unavailable store.
-  // A server that has only just come waits until the name is free. One that was replaced does not.
+  // If another server has locked this one out, only a newcomer (no earlier session, no replicas)
+  // keeps trying until the lock is free. A server that was replaced waits for MAP.STORE RETRY.
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
   if (was_fenced && !forces_next_fence_ && !is_newcomer) return kIdleMs;
@@ -173,7 +176,9 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   refused_until_ms_ = 0;
   if (was_fenced) pending_takeover_ = Takeover{};
   if (!server_.cluster.has_bus() && !was_fenced) {
-    // A name that another owner has had may have been this server's at its old place.
+    // kUsed means that another owner id held the lock last. That is no sign of another writer in
+    // the first session after this server's host, port or directory has changed, since the id may
+    // be its own former one.
     const bool is_used =
         claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
     if (is_used) suspect_other_writer();
@@ -189,13 +194,14 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   return 0;  // The next round checks the lease, which may have ended meanwhile.
 }
 
-// A user's own program does not know CLAIM. But its answer to PING may tell that another server has
-// the name.
+// Takes the map's lock in the store: by CLAIM, which fails if another server holds it, or by FENCE,
+// which takes it by force. A user's own store program does not know CLAIM, but its answer to PING
+// may say that another server holds the lock.
 MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   const Store& store = context_.store;
   const bool is_node = server_.cluster.has_bus();
-  // A failover group has the name of a single server. So it also fences the server that it has
-  // replaced, and the group from before FAILOVER TAKEOVER.
+  // A failover group uses the same lock name as a standalone server. So it also locks out the
+  // standalone server that it has replaced, and the group from before a FAILOVER TAKEOVER.
   fence_name_ =
       store.name + " " +
       (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().replica_set_id
@@ -212,7 +218,8 @@ MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
   return failed;
 }
 
-// SQLite has one lock for all writes, and other stores cannot fence two connections.
+// Only PostgreSQL and MySQL get a second connection. SQLite has one lock for all writes, and the
+// other stores cannot let two connections share a fence.
 bool WriterSession::join_second() {
   if (!link_.knows_claims() || context_.store.source.kind == "sqlite") return false;
   const MaybeStoreFailure failed =
@@ -275,7 +282,8 @@ void WriterSession::answer_columns(uint64_t query) {
 
 // ---- failures
 
-// Only a claim on a new connection ends both sessions of the database, with their late batches.
+// If a second connection exists, both are closed. The next claim then comes on a new connection,
+// and only such a claim ends both old database sessions, with any batch still running in them.
 void WriterSession::close() {
   if (std::exchange(is_open_, false) && connections_.has_second) connections_.close();
 }
@@ -305,8 +313,9 @@ void WriterSession::fail(const StoreFailure& failure) {
   wake_loader_();
 }
 
-// Reacts to another server's holding the name. With a cluster bus, the lease tells who may write:
-// if it was renewed after the refusal, the holder is a predecessor, and is fenced by force.
+// Handles the news that another server holds the map's lock in the store. With a cluster bus, the
+// lease decides who may write: if this node's lease was renewed after the refusal, the holder is a
+// former master, and this node takes the lock by force. Without a bus, this node stops writing.
 void WriterSession::step_down() {
   if (server_.cluster.has_bus()) {
     if (refused_until_ms_ == 0) {

@@ -1,6 +1,6 @@
 // Makes this node the only writer of a map's store, and keeps it so. In each new role it takes the
-// map over (takeover.h). Then it fences: it takes the map's name in the store, so that no late
-// batch of an earlier writer can land (O7).
+// map over (takeover.h). Then it fences: it takes the map's name, which is a named lock in the
+// store, so that no late batch of an earlier writer can land (O7).
 //
 // Only a promotion, a start in a cluster or an operator takes the name by force. After any other
 // start, or a lost session, the node claims the name. A claim fails while another server holds it.
@@ -63,7 +63,8 @@ class WriterSession {
   bool leads(uint64_t role_epoch) const;
 
   StoreLink& link() { return connections_.has_second ? second_ : link_; }
-  // Makes the second connection share the map's name. Returns false if it cannot.
+  // Lets the second connection share the lock that the first one took when it fenced, so that it
+  // may write this map too. Returns false if it cannot.
   bool join_second();
   void release() { link_.release(); }
 

@@ -68,7 +68,8 @@ class LiveHistory final : public HistorySource {
   std::atomic<bool> has_other_master_{false};
 
   mutable Mutex mutex_;
-  bool is_named_in_data_ GUARDED_BY(mutex_) = false;  // begin() has written the name to the log.
+  // Whether begin() has written this history's name, and those of its ancestors, to the log.
+  bool is_named_in_data_ GUARDED_BY(mutex_) = false;
   std::vector<std::string> ancestors_ GUARDED_BY(mutex_);
   std::vector<SlotChange> slot_changes_ GUARDED_BY(mutex_);
   Progress progress_ GUARDED_BY(mutex_);

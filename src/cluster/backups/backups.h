@@ -1,5 +1,6 @@
-// Connects BusState to the rules of backups, which are the replicas that have a write before its
-// reply leaves. README.md describes those rules. The bus thread.
+// Runs the protocol by which a failover loses no acknowledged write (README.md), on the messages
+// and ticks of BusState. A backup is a synchronous replica: it has each write before the client
+// gets the reply. Owner: the bus thread.
 #pragma once
 
 #include "cluster/backups/campaign.h"
@@ -10,8 +11,8 @@ namespace cobnut::cluster {
 
 class Backups {
  public:
-  // Begins when the data are loaded. `is_snapshot` means that they are from a snapshot of the log,
-  // and may be of any age.
+  // Call this once the node has loaded its data. `is_snapshot` means that the data come from a
+  // snapshot of the log. They may then lack acknowledged writes, so elections treat them as empty.
   void start(BusContext& bus, bool is_snapshot);
   void take(BusContext& bus, const NodeId& sender, const BackupMessage& message);
   // Runs the rules after each tick and each change, once the role of this node is settled.
@@ -19,8 +20,9 @@ class Backups {
   // Replaces advance() while the node loads its data.
   void stand_by(BusContext& bus);
 
-  // Returns true if this node needs the promises of copies and witnesses before it asks for votes.
-  // CLUSTER FAILOVER FORCE needs none.
+  // Returns true if this node may ask for votes only after enough nodes of its replica set, and
+  // enough witnesses, have promised to stop supporting the old master. CLUSTER FAILOVER FORCE skips
+  // that step.
   static bool rules_election(const BusContext& bus, const ManualFailover& manual);
   // Returns the nodes without whose answers this node's campaign cannot end.
   const NodeIds& waits_for() const { return campaign_.waits_for(); }

@@ -1,6 +1,6 @@
 // Runs this node's candidacy in a replica set with backups. The candidate collects the promises of
 // copies and witnesses. Then a replica asks for votes, and a deposed master goes on without them.
-// The bus thread.
+// Owner: the bus thread.
 //
 // Only rule.h decides whether the candidate may win. This class decides when to try, so that the
 // copies do not get in each other's way.

@@ -1,5 +1,5 @@
 // Acts for this node while it is a master with backups. It writes the rosters of its replica set,
-// and tells the witnesses about them. The bus thread.
+// and tells the witnesses about them. Owner: the bus thread.
 //
 // It writes one roster at a time. The next one waits until replication reports the position of the
 // last one.

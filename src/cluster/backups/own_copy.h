@@ -1,5 +1,5 @@
 // Acts for this node as one copy of the data. It decides whom the node may follow, how far its data
-// can be trusted, and what it tells its replica set. The bus thread.
+// can be trusted, and what it tells its replica set. Owner: the bus thread.
 #pragma once
 
 #include "cluster/backups/leader.h"

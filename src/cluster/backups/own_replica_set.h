@@ -1,5 +1,5 @@
 // Provides what the rules of backups share: questions about this node and its replica set,
-// promises, and the sending of messages. The bus thread.
+// promises, and the sending of messages. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

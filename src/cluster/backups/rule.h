@@ -1,9 +1,11 @@
-// Implements the rule by which no acknowledged write is lost, as small classes without clocks,
-// messages or disks. README.md numbers its parts. The bus runs these classes, and so do the random
-// walks of the tests.
+// Implements the quorum rules that keep a failover from losing an acknowledged write. README.md
+// lists them. The classes use no clock, network or disk, so the randomized tests run the same code
+// as the bus. A copy is a master or one of its replicas. A roster is a record in the replication
+// stream that lists the copies which count for quorums.
 //
-// With b backups, b + 1 copies have each acknowledged write, and a candidate asks all copies except
-// b. So it meets one that has the write, and it may not win against newer data.
+// With b backups (synchronous replicas), b + 1 copies have each acknowledged write. A candidate
+// needs answers from all copies except b, so at least one answer comes from a copy that has the
+// write. The candidate may not win if such a copy has newer data.
 #pragma once
 
 #include <cstdint>
@@ -28,8 +30,10 @@ enum class Trust : uint8_t {
   kAll,        // The data have everything that the copy has acknowledged.
 };
 
-// Returns true if a copy may acknowledge `position`, given that its data must deserve the trust
-// `after_crash` after a crash. `roster` is the position of the newest roster up to there.
+// Returns true if a copy has enough of the stream on disk to acknowledge `position`. That depends
+// on how far its data will be trusted after a crash: kAll needs everything up to `position`,
+// kBeginning everything up to `roster`, and kNone nothing. `roster` is the position of the newest
+// roster at or before `position`.
 bool may_acknowledge(Trust after_crash, StreamPosition position, StreamPosition roster,
                      StreamPosition on_disk);
 

@@ -1,6 +1,6 @@
 // Acts for this node as a witness. A witness needs none of a replica set's data. It keeps on disk
 // which roster is the newest, and which epoch it has promised. So a master can go on without copies
-// that are silent, and those cannot be elected afterwards. The bus thread.
+// that are silent, and those cannot be elected afterwards. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

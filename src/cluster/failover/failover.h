@@ -1,4 +1,5 @@
-// Connects BusState to the rules of a failover group, which README.md describes. The bus thread.
+// Connects BusState to the rules of a failover group, which README.md describes.
+// Owner: the bus thread.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,6 @@
 // Brings a server into a failover group and out of it. The server founds a group with its peers,
-// joins theirs, or founds one alone by FAILOVER TAKEOVER. README.md has the rules. The bus thread.
+// joins theirs, or founds one alone by FAILOVER TAKEOVER. README.md has the rules.
+// Owner: the bus thread.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
 // Chooses the founder of a failover group from the reports of all peers. Peers with the same
-// reports choose the same one. The choice never gives up a key that the founder lacks. The bus
-// thread.
+// reports choose the same one. The choice never gives up a key that the founder lacks.
+// Owner: the bus thread.
 #pragma once
 
 #include "base/result.h"

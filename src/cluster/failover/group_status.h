@@ -1,5 +1,5 @@
 // Judges the state of a failover group as this member sees it, and makes the GroupView that the
-// rest of the server reads. Nothing here changes the group. The bus thread.
+// rest of the server reads. Nothing here changes the group. Owner: the bus thread.
 #pragma once
 
 #include <string>

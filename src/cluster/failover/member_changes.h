@@ -1,5 +1,5 @@
 // Keeps the table of nodes and the lists of members of a formed group up to date, and says which
-// members the master wants in its next roster. The bus thread.
+// members the master wants in its next roster. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

@@ -1,6 +1,6 @@
 // Keeps a link to each entry of failover-peers, and asks the server there for its report again and
 // again. These links belong to addresses, and not to node ids. So they show who is at an address
-// now, also if that is a stranger or this node itself. The bus thread.
+// now, also if that is a stranger or this node itself. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"
@@ -11,7 +11,8 @@ namespace cobnut::cluster {
 // in the table. An entry that stays keeps its link and its report.
 void update_peers(BusContext& bus);
 
-// Returns the entry that leads to this address.
+// Converts a node's address to the form of an entry of failover-peers: host, client port and bus
+// port.
 Seed entry_of(const BusContext& bus, const NodeAddress& address);
 
 // Connects to the entries and asks them for reports. It is called at each tick. With `is_urgent` it

@@ -29,8 +29,9 @@ Statement own_statement(const BusContext& bus) {
   return statement;
 }
 
-// Returns the masters that own, by the node table, slots that this replica set has given away. If
-// such an owner cannot be asked for a statement, its claim is believed and the loss is recorded.
+// Looks at the slots that this replica set has offered to others, and that the node table now shows
+// with another owner. Returns the owners that can be asked to confirm that they took them. An older
+// Cobnut or another kind of server cannot be asked, so its slots are recorded as lost at once.
 std::set<const Node*> takers_of_given_slots(BusContext& bus) {
   std::set<const Node*> takers;
   record_loss(bus, slots_where(bus.ownership.record.given, [&](uint16_t slot) {

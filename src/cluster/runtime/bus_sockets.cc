@@ -248,7 +248,8 @@ void BusSockets::begin_turn() {
 }
 
 void BusSockets::tick() {
-  stats_changed_ = true;  // the lengths of the queues
+  // The statistics include the lengths of the send queues, so they are refreshed at every tick.
+  stats_changed_ = true;
   if (rules_.login.is_required) check_logins();
   listeners_.tick();
 }

@@ -253,9 +253,10 @@ void BusThread::tell_shards(Effects* effects) {
   nudge();
 }
 
-// Runs a request inside a transaction or a script, which holds all shards. Another input may change
-// slots while this thread waits. The answer would then wait for the shards that this thread holds,
-// so it applies such changes itself.
+// Runs an admin request from a transaction or a script, on the calling thread, which holds all
+// shards. While it waits for the answer, a bus message may change slots. Applying that change needs
+// the shards, and the answer waits for it. To avoid a deadlock, the caller applies such changes
+// itself.
 Cluster::Answer BusThread::carry_out(AdminRequest request, Effects* effects) {
   if (state_.begin_transaction()) {
     post_job([this](Effects*) {  // this job gets the shards only after the transaction has ended

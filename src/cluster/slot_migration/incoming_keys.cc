@@ -94,7 +94,9 @@ Result<bool> IncomingKeys::has_room(int64_t now_ms) {
       server_.options.current().maxmemory_policy + " finds none to evict"};
 }
 
-// The source's requests leave the clocks of the shards at 0, so the clocks are advanced afterwards.
+// Calls `store` to apply data from the migration's source, with expiry ignored. Replaying the
+// source's requests leaves the clocks of the held shards at 0, so they are set to the present time
+// afterwards.
 Status IncomingKeys::in_slice(const std::function<Status()>& store) {
   if (!maps_digest_.empty() && maps_digest_ != server_.maps.digest())
     return Error{"The maps have changed after keys of a followed one were left out: try again"};

@@ -1,5 +1,5 @@
 // Carries out the subcommands of CLUSTER that change something. The errors have the words of Redis,
-// because tools look for them. A request that is refused changes nothing. The bus thread.
+// because tools look for them. A request that is refused changes nothing. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

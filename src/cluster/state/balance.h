@@ -1,5 +1,5 @@
 // Decides when this master gives slots away, and to whom. It does so if it has the most slots, if
-// it leaves, or if its replica set cannot get its backups. The bus thread.
+// it leaves, or if its replica set cannot get its backups. Owner: the bus thread.
 //
 // Each master works out the same next migration from its table, and only the giver acts. A node
 // shows in its header that it takes part in a migration, and then no other migration begins.

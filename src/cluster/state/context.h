@@ -1,5 +1,5 @@
-// Defines the state that all rules of BusState share, including that of the current step. The bus
-// thread owns it.
+// Defines the state that all rules of BusState share, including that of the current step.
+// Owner: the bus thread.
 //
 // A rule changes the tables and reports that with changed(). At the end of the step, BusState works
 // out what follows for the shards, for replication and for clients.

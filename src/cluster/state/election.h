@@ -1,4 +1,5 @@
-// Lets a replica collect the votes to replace its master, and lets a voter vote. The bus thread.
+// Lets a replica collect the votes to replace its master, and lets a voter vote.
+// Owner: the bus thread.
 //
 // A node votes once in an epoch, and the vote is on disk before it is sent. A winner needs a
 // majority (voters.h). So no epoch has two winners.

@@ -1,5 +1,5 @@
 // Decides which nodes have failed. A node is suspected (PFAIL) when it is silent towards this node
-// for the node timeout. It has failed (FAIL) when most voters say so. The bus thread.
+// for the node timeout. It has failed (FAIL) when most voters say so. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

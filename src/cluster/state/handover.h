@@ -1,5 +1,5 @@
 // A master that stops or leaves asks one of its replicas to begin a manual failover. The request is
-// a pause request in the other direction, which only Cobnut understands. The bus thread.
+// a pause request in the other direction, which only Cobnut understands. Owner: the bus thread.
 #pragma once
 
 #include <optional>

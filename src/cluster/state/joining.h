@@ -1,6 +1,6 @@
 // Fills the replica sets that lack copies. It takes empty masters first, and then replicas from
 // sets that have too many. With backups, nodes that are too few for a complete replica set wait as
-// replicas. The bus thread.
+// replicas. Owner: the bus thread.
 //
 // Each node works out the same next step from its table, and only the node that this step names
 // acts. So nodes that join at once take their places one after the other.

@@ -1,5 +1,6 @@
 // Carries out CLUSTER LEAVE on both sides. The node shows that it leaves, and gets rid of its slots
-// and its replicas. Then it shows that it has left, and the others forget it. The bus thread.
+// and its replicas. Then it shows that it has left, and the others forget it.
+// Owner: the bus thread.
 #pragma once
 
 #include "base/result.h"

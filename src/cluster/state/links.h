@@ -1,4 +1,4 @@
-// Keeps a link open to each node, and decides when a node is pinged. The bus thread.
+// Keeps a link open to each node, and decides when a node is pinged. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

@@ -47,7 +47,8 @@ bool LocalActions::update_role(BusContext& bus) {
     role->was_handed_over = std::exchange(bus.has_caught_up, false);
     role->changes_replica_set = changes_replica_set;
   }
-  // A master that has become a replica tells its new replica set before this node follows it there.
+  // If this node's master has itself become a replica, it announces its new replica set before this
+  // node follows it there. This node's data still belong to the old replica set until then.
   if (is_new || bus.myself().head().is_master()) data_replica_set_ = replica_set;
   has_new_role_ |= is_new;
   return is_new;

@@ -1,5 +1,5 @@
 // Tells replication and the shards what the tables mean for them. It remembers what it has told,
-// so the actions hold only differences. The bus thread.
+// so the actions hold only differences. Owner: the bus thread.
 #pragma once
 
 #include <optional>

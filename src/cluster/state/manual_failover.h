@@ -1,5 +1,5 @@
 // Carries out CLUSTER FAILOVER on both sides. The replica asks its master to pause writes, catches
-// up with the final offset, and then asks for votes. The bus thread.
+// up with the final offset, and then asks for votes. Owner: the bus thread.
 //
 // The master pauses for longer than the replica tries, so no write is lost. But a master that is
 // cut off then goes on under its lease, and does not know whether the replica has won.

@@ -1,4 +1,4 @@
-// Holds the table of nodes, and the ids that were forgotten on purpose. The bus thread owns it.
+// Holds the table of nodes, and the ids that were forgotten on purpose. Owner: the bus thread.
 //
 // The first node is this one. A node keeps its place in memory until it is removed. The order of
 // the nodes depends only on the calls, so a simulation can be repeated.

@@ -1,6 +1,6 @@
 // Adds nodes to the table, removes them, and updates their addresses and names. Only MEET and
 // gossip add a node to a cluster. A failover group takes its nodes and their addresses from
-// failover-peers instead. The bus thread.
+// failover-peers instead. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

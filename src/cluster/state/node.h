@@ -1,5 +1,5 @@
 // Holds what this node knows about one node, which may be itself. Times are those of the monotonic
-// clock. The bus thread owns it.
+// clock. Owner: the bus thread.
 //
 // A node has no bitmap of its slots, which would take 2 KiB. SlotTable has the owners.
 #pragma once

@@ -1,6 +1,6 @@
 // Gives a replica to a master that has lost all of its own. Each replica decides for itself, and
-// all use the same rule: the replica with the smallest id in the largest replica sets moves. The
-// bus thread.
+// all use the same rule: the replica with the smallest id in the largest replica sets moves.
+// Owner: the bus thread.
 #pragma once
 
 #include <map>

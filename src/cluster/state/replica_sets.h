@@ -1,5 +1,5 @@
 // Counts the nodes of each replica set, which is a master with its replicas. The rules for joining,
-// balancing and leaving use these counts. The bus thread.
+// balancing and leaving use these counts. Owner: the bus thread.
 #pragma once
 
 #include <vector>

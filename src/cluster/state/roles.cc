@@ -101,8 +101,9 @@ void follow_when_empty(BusContext& bus) {
   }
 }
 
-// A source stops claiming the slots that it has given. It needs this replica set to take or refuse
-// them.
+// The source of a migration stops claiming a slot once it has offered it, and relies on the target
+// to take or refuse it. So this replica set must stay until its own offers are settled, and each
+// master with slots has answered a ping that was sent after the last migration here.
 bool may_end_replica_set(const BusContext& bus) {
   const SlotRecord& record = bus.ownership.record;
   if (is_left_behind(bus) || (!bus.copy.is_ruled && record.is_empty())) return true;

@@ -1,4 +1,4 @@
-// Makes nodes masters or replicas in the table. The bus thread.
+// Makes nodes masters or replicas in the table. Owner: the bus thread.
 //
 // Only a master has slots. If this node is a replica, its master is in the table.
 #pragma once

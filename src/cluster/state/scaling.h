@@ -1,6 +1,6 @@
 // Combines the rules by which a cluster runs itself: seeds, joining, balance, leaving, and the
 // handover before a stop. This class hands them the inputs, and keeps the scaling flags that this
-// node shows. The bus thread.
+// node shows. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/balance.h"

@@ -1,5 +1,5 @@
 // Finds nodes through cluster-seeds and announced hostnames. So a new node finds a cluster, and any
-// node finds the new addresses of nodes that are out of reach. The bus thread.
+// node finds the new addresses of nodes that are out of reach. Owner: the bus thread.
 //
 // A probe is one PING under a made-up id, on a link of its own. The callee answers it like the ping
 // of any unknown node, and learns nothing. So nodes stay alone until a cluster has begun, which

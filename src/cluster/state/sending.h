@@ -1,5 +1,5 @@
 // Makes the messages of this node, and sends them. A message for a node without an open link is
-// lost. The bus thread.
+// lost. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

@@ -1,4 +1,4 @@
-// Decides whether the cluster is down, and until when this master may serve. The bus thread.
+// Decides whether the cluster is down, and until when this master may serve. Owner: the bus thread.
 //
 // A node votes against a master only after a node timeout T of silence. So if most voters have
 // answered pings that left at time s, no replica is elected before s + T. The lease ends at
@@ -38,7 +38,8 @@ class Serving {
   int64_t resumes_ms_ = kForever;  // After a lapse, commands resume at this time.
   // This is the term at the last judgement. In a failover group, each term begins with a new lease.
   uint64_t term_ = 0;
-  // The first lease of a new master, which rests on no answer, ends at this time.
+  // A new master gets its first lease without waiting for answers to its pings, because it cannot
+  // have been replaced yet. That lease ends at this time.
   int64_t first_lease_ms_ = 0;
 
   // After a start or a time in a minority, this master stays down until this time.

@@ -1,6 +1,6 @@
 // Updates roles and slots from the messages of other nodes. Of two claims to a slot, the one with
-// the higher epoch wins, unless this master's slot record says that it holds the slot (I37). The
-// bus thread.
+// the higher epoch wins, unless this master's slot record says that it holds the slot (I37).
+// Owner: the bus thread.
 //
 // Two nodes have two links between them, so a message may be older than the one before it.
 #pragma once

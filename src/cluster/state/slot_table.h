@@ -1,5 +1,5 @@
 // Records who owns each slot, and which slots move to or from this node. slot_owners.h has the
-// rules by which slots change hands. The bus thread owns it.
+// rules by which slots change hands. Owner: the bus thread.
 #pragma once
 
 #include <map>

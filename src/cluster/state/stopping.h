@@ -1,6 +1,6 @@
 // Delays the end of the process until it is safe. The node waits first for a second copy of its
-// keys. A master then waits for a successor, and a backup until its master does without it. The bus
-// thread.
+// keys. A master then waits for a successor, and a backup until its master does without it.
+// Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/handover.h"

@@ -1,4 +1,4 @@
-// Turns the tables into a ClusterView, and a saved view back into tables. The bus thread.
+// Turns the tables into a ClusterView, and a saved view back into tables. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"

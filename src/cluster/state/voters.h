@@ -1,6 +1,6 @@
 // Says who votes, and what a majority is. In a cluster, the voters are the masters with slots. In a
 // failover group, they are the members, and a majority must be one in each list of members. Failure
-// reports, elections and leases all count by these functions. The bus thread.
+// reports, elections and leases all count by these functions. Owner: the bus thread.
 #pragma once
 
 #include <functional>

@@ -16,21 +16,25 @@
 namespace cobnut::store {
 namespace {
 
-// pg_basebackup takes two senders and a slot, and a standby that returns takes one of each.
+// This many WAL senders and replication slots should stay free. pg_basebackup takes two senders and
+// a slot, and a standby that reconnects takes one of each.
 constexpr size_t kSpareSenders = 3, kSpareSlots = 2;
 constexpr size_t kWriterSessionsMax = 2;  // the second one exists while a write is slow
-constexpr size_t kMastersOfCluster = 3;   // the minimum; a configuration does not tell their number
+// A configuration does not say how many masters its cluster has, so the usual minimum is assumed.
+constexpr size_t kMastersOfCluster = 3;
 
 struct DatabaseLimit {
   std::string resource, place;
   size_t most = 0, others = 0, ours = 0;
-  std::vector<const StoreSource*> stores;  // that count against it
+  // These stores count against the limit.
+  std::vector<const StoreSource*> stores;
 };
 
 size_t demand_of_master(const DatabaseLimit& limit) {
   struct Demand {
     size_t loading_maps = 0, streams = 0;
-    std::set<Bytes> writers;  // the maps with one store-writer share theirs
+    // Maps with the same store-writer share their write connections.
+    std::set<Bytes> writers;
   };
   std::map<std::tuple<Bytes, Bytes, Bytes>, Demand> by_program;
   for (const StoreSource* store : limit.stores) {
@@ -48,8 +52,9 @@ size_t demand_of_master(const DatabaseLimit& limit) {
   return sum;
 }
 
-// Returns a warning, or an empty string if the limit leaves room. The servers that run now may be
-// those of this configuration, or others.
+// Returns a warning, or an empty string if the limit leaves room. The Cobnut servers that are
+// connected now may not be those of this configuration, so there must be room for one more master
+// beside them.
 std::string shortage_of(const std::string& name, const DatabaseLimit& limit, bool is_cluster) {
   const size_t each = demand_of_master(limit);
   const size_t ours = std::max(each * (is_cluster ? kMastersOfCluster : 1), limit.ours + each);
@@ -68,8 +73,9 @@ std::string shortage_of(const std::string& name, const DatabaseLimit& limit, boo
          (name.starts_with("max_") ? ", first on any standby" : "");
 }
 
-// Counts the connections, WAL senders and replication slots of all maps against the limits of their
-// databases. No script raises a limit, because a standby with a lower one would stop.
+// Warns if the maps need more connections, WAL senders or replication slots than their databases
+// allow. The generated SQL scripts never raise such a limit, because a standby with a lower limit
+// would stop.
 void warn_of_limits(std::span<const CheckedMap> maps, bool is_cluster,
                     std::vector<std::string>& warnings) {
   std::map<std::pair<std::string, std::string>, DatabaseLimit> limits;  // by server and name
@@ -92,7 +98,9 @@ void warn_of_limits(std::span<const CheckedMap> maps, bool is_cluster,
 
 std::string map_in_words(const MapDefinition& map) { return "map '" + printable(map.name) + "'"; }
 
-// Each map lists all that it lacks in a good order, so a repeated statement keeps its first place.
+// Joins the setup statements of all maps into one SQL script for each database. Each map lists its
+// statements in an order that works, so a statement that several maps need stays where it first
+// appears.
 std::string scripts_of(std::span<const CheckedMap> maps) {
   struct Script {
     std::string text;
@@ -140,7 +148,9 @@ void warn_of_cascades(std::span<const CheckedMap> maps, std::vector<std::string>
   }
 }
 
-// Without a `save` of the user's own, MySQL's catalog stays unknown only for lack of this grant.
+// Warns of MySQL maps whose user lacks the TRIGGER privilege, and so cannot see which tables a
+// write may touch. The check then reports kAnyTable. The only other cause of that is a custom
+// `save` statement, so maps that have one are skipped.
 void warn_of_hidden_triggers(std::span<const CheckedMap> maps, std::vector<std::string>& warnings) {
   for (const auto& [map, check] : maps) {
     const std::string database = check.first(report_tag::kDatabase);

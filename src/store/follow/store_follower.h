@@ -112,7 +112,8 @@ class StoreFollower {
   mutable Mutex mutex_;
   DropSchedule schedule_ GUARDED_BY(mutex_);
   std::set<std::string> outdated_ GUARDED_BY(mutex_);  // the keys from note_outdated()
-  SignalPointer next_sync_ GUARDED_BY(mutex_);  // the signal of the syncs that need a new PING
+  // The MAP.SYNC calls that have come since the last PING to the store wait for this signal.
+  SignalPointer next_sync_ GUARDED_BY(mutex_);
   std::string last_reset_ GUARDED_BY(mutex_), stream_error_ GUARDED_BY(mutex_);
 
   // -- The remaining fields belong to the follower's thread. Times are monotonic.

@@ -5,8 +5,9 @@
 namespace cobnut::store {
 namespace {
 
-// Steps can leave an outbox, or come back with their slot, without a new sequence number. A review
-// finds such differences between the queue and the outboxes.
+// A step can leave an outbox, or return to it with its slot, without a new sequence number, and the
+// scanner then misses the change. So the queue is compared with the outboxes at this interval,
+// which is called a review.
 constexpr int64_t kReviewEveryMs = 1000;
 
 bool is_outbox_half_full(const MapWriter& map) {
@@ -39,7 +40,8 @@ std::vector<ChangeQueue::Item> StepScheduler::choose(uint64_t role_epoch, int64_
   return items;
 }
 
-// A map may send if its session is ready, and it does not pause after a failed batch.
+// Decides whether the map may send in this round. It may if its session is ready, and it is not
+// pausing after a failed batch.
 void StepScheduler::admit_map(MapWriter& map, uint64_t role_epoch, int64_t now_ms) {
   ChangeQueue::MapState& state = queue_.maps[map.number];
   if (!map.session.is_open()) state.is_open = false;
@@ -75,8 +77,9 @@ void StepScheduler::advance_due_steps(MapWriter& map, int64_t now_ms) {
   }
 }
 
-// Tells other threads how far each map has come. A review also repairs the queue for a map that has
-// no pending step in it.
+// Publishes, for each map, up to which sequence number its changes have been tried, and when its
+// oldest pending step was made. During a review, it also corrects the queue for each map that has
+// no pending step there.
 void StepScheduler::publish_fronts(uint64_t scanned_number, bool is_review) {
   const auto fronts = queue_.fronts();
   for (MapWriter* map : writer_.maps) {
@@ -86,9 +89,11 @@ void StepScheduler::publish_fronts(uint64_t scanned_number, bool is_review) {
     if (has_pending_step) {
       map->oldest_ms.store(front.since_ms);
     } else if (is_review) {
-      // The queue may still have refused steps that an operator has dropped.
+      // If the map's outbox is empty, any step of it in the queue is left over: the store refused
+      // it, and an operator has since removed it with MAP.STORE DROP.
       if (map->usage().keys.load() == 0) queue_.remove_map(map->number);
-      // The queue lacks the steps of a slot that has left and has come back.
+      // If the outbox has unsent keys that the queue lacks, their slot has left this node and come
+      // back. A scan from the beginning finds their steps.
       if (map->unsent_keys() > 0) scanner_.rewind();
     }
   }
