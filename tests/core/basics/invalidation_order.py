@@ -112,9 +112,10 @@ def check_poll(server: Server, writer: Client, worker: Client, reader: Client, p
 def check_polls(fixture: Fixture, server: Server, worker: Client, reader: Client) -> None:
     # The polls note no key, so that only `k` is invalidated.
     pop, peek = "return redis.call('LPOP', KEYS[1])", "return redis.call('KEYS', 'j*')"
-    kinds = [lines("LPOP jobs") * 20, lines("BLPOP jobs 0"), lines("MULTI; LPOP jobs; EXEC") * 5, lines("KEYS j*") * 5,
-             [("EVAL", pop, 1, "jobs")] * 5, [("EVAL_RO", peek, 0)] * 5, [("FCALL", "pop", 1, "jobs")] * 5,
-             [("MULTI",), ("EVAL", pop, 1, "jobs"), ("EXEC",)] * 5]
+    kinds: list[Sequence[Sequence[object]]] = [
+        lines("LPOP jobs") * 20, lines("BLPOP jobs 0"), lines("MULTI; LPOP jobs; EXEC") * 5, lines("KEYS j*") * 5,
+        [("EVAL", pop, 1, "jobs")] * 5, [("EVAL_RO", peek, 0)] * 5, [("FCALL", "pop", 1, "jobs")] * 5,
+        [("MULTI",), ("EVAL", pop, 1, "jobs"), ("EXEC",)] * 5]
     writers = [fixture.connect(server), fixture.connect(server)]  # Two threads get one each.
     writers[0].call("FUNCTION", "LOAD", "REPLACE",
                     f"#!lua name=polls\nredis.register_function('pop', function(KEYS) {pop} end)")

@@ -128,7 +128,7 @@ def test_long_prefixes_cost_little(fixture: ModuleFixture) -> None:
                      for length in draw.choices(list(scores), k=10_000)])
         # The clock lags while a thread runs, so a sample can also be too low.
         rounds = [[cpu_ns(key, "product: "[:typed]) for typed in (7, 8, 9)] for _ in range(7)]
-        short, *longer = map(statistics.median, zip(*rounds))
+        short, *longer = [statistics.median_low(samples) for samples in zip(*rounds)]
         assert max(longer) < 4 * short, (key, short, longer)
 
 
