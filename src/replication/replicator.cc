@@ -129,7 +129,7 @@ void Replicator::after_poll() {
   run_all();
   if (link_ == nullptr && !next_role_) {
     sender_.read_changes();
-    offset_.store(sender_.offset());
+    publish_offset();
   }
   if (updates_in_each_turn()) update_copy();
   if (link_ != nullptr) link_->tell_of_disk();
@@ -142,7 +142,7 @@ bool Replicator::borrowed_turn() {
   const bool looks = updates_in_each_turn();
   const uint64_t gate = looks ? backup_hooks_->begin_update() : 0;
   if (server_.replication.is_replica.load() || !sender_.try_read_changes()) return false;
-  offset_.store(sender_.offset());
+  publish_offset();
   sender_.publish_counts();
   if (looks) report_copies(gate);
   return true;
@@ -209,6 +209,11 @@ void Replicator::publish_stats() {
   judge();
 }
 
+void Replicator::publish_offset() {
+  offset_.store(sender_.offset(), std::memory_order_release);
+  counted_.store(sender_.position(), std::memory_order_release);
+}
+
 void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std::string>& said,
                            const std::vector<std::string>& request) {
   ReplicaPeer peer;
@@ -246,6 +251,11 @@ ReplicationStats Replicator::stats() const {
   constexpr const char* kHandovers[] = {"no-failover", "waiting-for-sync", "failover-in-progress"};
   stats.handover = kHandovers[static_cast<size_t>(failover_.state())];
   return stats;
+}
+
+// A replica counts what it applies, and a master without replicas counts nothing.
+bool Replicator::offset_covers(uint64_t position) const {
+  return server_.replication.is_replica.load() || !sender_.is_on() || counted_.load() >= position;
 }
 
 void Replicator::adopt(ConnectedSocket socket, std::vector<std::string> said,

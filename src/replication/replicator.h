@@ -95,6 +95,7 @@ class Replicator final : public Replication,
   std::optional<ReplicationCheckpoint> checkpoint_of_keys() const override;
   void forget_history() override;
   ReplicationStats stats() const override;
+  bool offset_covers(uint64_t position) const override;
   void adopt(ConnectedSocket socket, std::vector<std::string> said,
              std::vector<std::string> request) override;
   void publish(Effects* effects, ChannelKind kind, Bytes channel, Bytes message) override;
@@ -171,6 +172,7 @@ class Replicator final : public Replication,
   void wake_if_met(const Wanted& wanted);
   void end_wait(ClientInfo& client);
   void publish_stats();
+  void publish_offset();
   bool pause_writes(const std::function<bool()>& may_wait);
   bool have_all(uint64_t position) const;
   void tell_who_lags(uint64_t position) const;
@@ -205,6 +207,7 @@ class Replicator final : public Replication,
 
   // -- Fields that any thread may use
   std::atomic<int64_t> offset_{0};         // the replication offset, valid only on a master
+  std::atomic<uint64_t> counted_{0};       // the change feed position that `offset_` covers
   std::atomic<bool> updates_soon_{false};  // whether a message from update_soon() is pending
   std::atomic<bool> awaits_replicas_{false};
   // Monotonic deadline of await_replicas(), or 0 while it does not wait.

@@ -65,7 +65,7 @@ void Replicator::update_copy() {
         gate, history().empty() ? std::nullopt : std::optional(applier_.offset()), is_idle);
   }
   sender_.read_changes();
-  offset_.store(sender_.offset());
+  publish_offset();
   report_copies(gate);
   if (with_final_offset_ &&
       server_.backups.fate_of(sender_.position()) != BackupState::Fate::kWaits)

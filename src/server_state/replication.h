@@ -130,6 +130,8 @@ class Replication {
 
   // -- any thread
   virtual ReplicationStats stats() const = 0;
+  // Whether the offset in stats() counts all changes up to a position of the stream of changes.
+  virtual bool offset_covers(uint64_t position) const = 0;
   // PSYNC and SYNC: a client's connection becomes that of a replica. `said`: the arguments of its
   // REPLCONFs, and after them the name of its user. Takes the socket.
   virtual void adopt(ConnectedSocket socket, std::vector<std::string> said,

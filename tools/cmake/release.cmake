@@ -27,7 +27,7 @@ set(WARM
     "cluster/"
     "command_api/(introspection|syntax)"
     "commands/(client/(client|monitor)_|cluster/|families|key/migrate_|stream/stream_info_)"
-    "commands/server/(command|replication|server)_"
+    "commands/server/(command|current|replication|server)_"
     "compression/trainer"
     "config/"
     "io/(child_|connect|descriptor_budget|sockets)"

@@ -6,6 +6,7 @@
 #include "command_api/arguments.h"
 #include "commands/cluster/admin_commands.h"
 #include "commands/families.h"
+#include "commands/server/current_offset.h"
 #include "executor/home_loop.h"
 #include "replication/master/replica_peer.h"
 #include "replication/replica/master_identity.h"
@@ -20,29 +21,34 @@ namespace {
 // In the order of LinkState.
 constexpr Bytes kLinkStates[] = {"none", "connect", "connecting", "handshake", "sync", "connected"};
 
-void cmd_role(Context& cx, Args) {
-  const Replication* const replication = cx.server.replication.replication;
+void reply_role(const Server& server, Reply& reply) {
+  const Replication* const replication = server.replication.replication;
   const ReplicationStats stats = replication == nullptr ? ReplicationStats() : replication->stats();
   if (stats.link != LinkState::kNone) {
-    cx.reply.array(5);
-    cx.reply.bulk("slave");
-    cx.reply.bulk(stats.master_host);
-    cx.reply.integer(stats.master_port);
-    cx.reply.bulk(kLinkStates[static_cast<size_t>(stats.link)]);
-    return cx.reply.integer(stats.link == LinkState::kConnected ? stats.offset : -1);
+    reply.array(5);
+    reply.bulk("slave");
+    reply.bulk(stats.master_host);
+    reply.integer(stats.master_port);
+    reply.bulk(kLinkStates[static_cast<size_t>(stats.link)]);
+    return reply.integer(stats.link == LinkState::kConnected ? stats.offset : -1);
   }
-  cx.reply.array(3);
-  cx.reply.bulk("master");
-  cx.reply.integer(stats.offset);
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(stats.offset);
   std::vector<ReplicaStats> online = stats.replicas;
   std::erase_if(online, [](const auto& each) { return each.state != ReplicaState::kOnline; });
-  cx.reply.array(online.size());
+  reply.array(online.size());
   for (const ReplicaStats& replica : online) {
-    cx.reply.array(3);
-    cx.reply.bulk(replica.address);
-    cx.reply.bulk(std::to_string(replica.port));
-    cx.reply.bulk(std::to_string(std::max<int64_t>(replica.offset, 0)));
+    reply.array(3);
+    reply.bulk(replica.address);
+    reply.bulk(std::to_string(replica.port));
+    reply.bulk(std::to_string(std::max<int64_t>(replica.offset, 0)));
   }
+}
+
+void cmd_role(Context& cx, Args args) {
+  reply_with_current_offset(cx, args,
+                            [&server = cx.server](Reply& reply) { reply_role(server, reply); });
 }
 
 // -- WAIT and WAITAOF
@@ -357,7 +363,7 @@ constexpr CommandSpec kReplicationRows[] = {
     {.name = "role",
      .run = cmd_role,
      .arity = 1,
-     .flags = kNoscript | kLoading | kStale | kFast,
+     .flags = kNoscript | kLoading | kStale | kFast | kSolo,
      .acl = "@admin @dangerous",
      .since = "2.8.12",
      .complexity = "O(1)",

@@ -9,6 +9,7 @@
 #include "clients/session.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
+#include "commands/server/current_offset.h"
 #include "commands/server/keysizes.h"
 #include "commands/server/server_stats.h"
 #include "config/config_command.h"
@@ -41,9 +42,12 @@ void cmd_time(Context& cx, Args) {
 void cmd_info(Context& cx, Args args) {
   const std::span<const Bytes> names = args.argv().subspan(1);
   const InfoSections sections = info_sections(names);
-  std::string text = info_text(gather_server_stats(cx.server, sections), sections);
-  if (has_option(names, {"keysizes"})) return reply_with_keysizes(cx, args, std::move(text));
-  cx.reply.verbatim(text, "txt");
+  const auto text = [&server = cx.server, sections] {
+    return info_text(gather_server_stats(server, sections), sections);
+  };
+  if (has_option(names, {"keysizes"})) return reply_with_keysizes(cx, args, text());
+  if ((sections & info_section::kReplication) == 0) return cx.reply.verbatim(text(), "txt");
+  reply_with_current_offset(cx, args, [text](Reply& reply) { reply.verbatim(text(), "txt"); });
 }
 
 // -- CONFIG

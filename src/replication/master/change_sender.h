@@ -116,6 +116,8 @@ class ChangeSender final : private Replicas::Host {
   int64_t offset() const { return static_cast<int64_t>(backlog_.end()); }
   // Returns the change feed position that corresponds to offset() on a master.
   uint64_t position() const { return position_; }
+  // Returns whether this sender reads the change feed. Any thread may call it.
+  bool is_on() const { return is_on_.load(); }
   // Returns a master's replication id, offset and selected database.
   ReplicationCheckpoint checkpoint() const;
   void tell(ReplicationStats& stats) const;

@@ -139,3 +139,20 @@ def test_wait_for_own_writes(fixture: LinkFixture, peer: str) -> None:
     assert idle.call_all([("GET", "k"), ("WAIT", 1, 1000)]) == [None, 1]
     if programs.is_cobnut(peer):
         assert idle.call_all([("CLIENT", "PAUSE", 60000, "WRITE"), ("WAIT", 1, 20)]) == [b"OK", 0]
+
+
+def test_offset_covers_writes(fixture: LinkFixture) -> None:
+    """INFO and ROLE count every acknowledged write, so a replica with the same offset lacks none."""
+    master, replica = fixture.start("master"), fixture.start("replica")
+    replica.follow(master)
+    client = fixture.connect(master)
+    value = b"v" * 10_000
+
+    def offset_in_info(text: bytes) -> int:
+        return int(text.partition(b"master_repl_offset:")[2].split()[0])
+
+    for request, offset_in in [(("INFO", "replication"), offset_in_info), (("INFO",), offset_in_info),
+                               (("ROLE",), lambda role: role[1])] * 10:
+        before = offset_in(client.call(*request))
+        *written, report = client.call_all([*(("SET", number, value) for number in range(50)), request])
+        assert offset_in(report) >= before + len(written) * len(value), request
