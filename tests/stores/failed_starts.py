@@ -165,7 +165,7 @@ def test_threads_end_with_last_map(fixture: StoreFixture, database: SqliteTable)
     """a writer outlasts the first of its maps, and ends with the last one, as does cobnut-store"""
     node, client = fixture.serve(database, THROUGH, "--enable-protected-configs", "yes")
     for number in range(3):
-        node.order("MAP.SET", "other:*", *f"{database.fields()} {THROUGH}".split())
+        node.order("MAP.SET", "other:*", *f"{database.fields()} {THROUGH} store-timeout 15s".split())
         client.ok(f"SET other:{number} text")
         client.expect("MAP.DEL other:*", "*")
         client.ok(f"SET m:{number} text")
