@@ -112,13 +112,13 @@ def pause_in_rewrite(node: LogNode, disk: SmallDisk) -> None:
     """Pauses the server when a rewrite has copied 2 to 6 MB."""
     def is_caught() -> bool:
         node.compact()
-        free = disk.free()
+        free, oldest = disk.free(), node.generations().stream[0]
         with node.connect() as client:
             client.call("BGREWRITEAOF")
             until("the rewrite has copied 2 MB", lambda: disk.free() < free - 2 * MB or
                   b"aof_rewrite_in_progress:0" in client.call("INFO", "persistence"), pause=0.002)
         node.pause()
-        if 2 * MB <= free - disk.free() <= 6 * MB:
+        if 2 * MB <= free - disk.free() <= 6 * MB and oldest.exists():  # The end of a rewrite passes this range too.
             return True
         node.resume()
         return False
@@ -130,7 +130,8 @@ def check_rewrite_runs_out(fixture: LogFixture, request: Callable[[int], Request
     node, disk = on_small_disk(fixture, 50 * MB)
     write(node, request, 16 * MB)
     pause_in_rewrite(node, disk)
-    disk.fill(leaving=RESERVE + 6 * MB)
+    # The rewrite needs at least 10 MB more. Up to 8 MB of its copies may already wait for the log's thread.
+    disk.fill(leaving=RESERVE + 9 * MB)
     node.resume()
     node.await_compacted()
     assert status(node) == "err"
