@@ -17,8 +17,9 @@ constexpr int64_t kRewriteStallMsMax = 2000;  // that it holds up writers withou
 // A rewrite that runs has all changes up to its end, so it serves this request too.
 bool AofManager::ask_for_single_rewrite() {
   auto before = SingleRewrite::kNone;
-  if (!single_rewrite_.compare_exchange_strong(before, SingleRewrite::kWanted)) return false;
-  server_.aof.compaction_scheduled.store(true);
+  if (!single_rewrite_.compare_exchange_strong(before, SingleRewrite::kBegins)) return false;
+  server_.aof.compaction_scheduled.store(true);  // first, since the rewrite clears it
+  single_rewrite_.store(SingleRewrite::kWanted);
   return true;
 }
 
