@@ -60,6 +60,12 @@ bool EvictionRound::is_urgent() const {
   return excess() > static_cast<int64_t>(growth_tolerated(server_) / 2);
 }
 
+bool EvictionRound::has_backlog() const {
+  const uint64_t tolerated = growth_tolerated(server_);
+  return server_.budget.used() > server_.options.current().maxmemory + tolerated &&
+         growth_above_limit(server_) <= tolerated / 2;
+}
+
 // It returns for each survey. Where several domains give, it also returns to compare them again.
 bool EvictionRound::take_at_bar(Shard& shard, Domain domain) {
   const uint64_t victims = victims_;

@@ -78,6 +78,7 @@ class EvictionRound final : SweepingRound {
 
   bool is_over() const override { return done(); }
   bool is_urgent() const override;
+  bool has_backlog() const override;
   bool take_at_bar(Shard& shard, Domain domain) override;
 
   uint64_t candidates_of(const Shard& shard) const;

@@ -56,9 +56,9 @@ struct Full : Harness {
   void limit_only_map(uint64_t max_keys) {
     REQUIRE(server.options
                 .update([&](Options& options) -> Status {
-                  options.maps.push_back({.name = "m:*",
-                                          .max_size = {.amount = max_keys},
-                                          .eviction = MapEviction::kLru});
+                  options.maps = {{.name = "m:*",
+                                   .max_size = {.amount = max_keys},
+                                   .eviction = MapEviction::kLru}};
                   return Ok{};
                 })
                 .ok());
@@ -71,6 +71,22 @@ struct Full : Harness {
     const std::string sent = "*3\r\n" + arg("put") + arg(name) + arg(std::string(bytes, 'v'));
     run(*session, sent.substr(0, 35));  // a long value never comes at once
     return run(*session, sent.substr(35));
+  }
+  // The keys turn over twice, so that they have many ages.
+  void flood(const std::string& prefix) {
+    for (int i = 0; i < 2 * keys; i++) put(prefix + std::to_string(i), kValueBytes);
+  }
+  size_t keys_in_first(size_t shards) const {
+    size_t found = 0;
+    for (size_t i = 0; i < shards; i++) found += server.shards[i]->keyspace.size(0);
+    return found;
+  }
+  // For a round, all other shards are busy.
+  WithShardLock only_first(size_t shards) {
+    return [this, shards](Shard& shard, const std::function<void(Shard&)>& work) {
+      const size_t index = shard.lock.id();
+      return index < shards && try_with_shard(server, index, [&] { work(shard); });
+    };
   }
   size_t used() const { return server.budget.used(); }
   size_t maxmemory() const { return server.options.current().maxmemory; }
@@ -218,6 +234,39 @@ TEST_CASE("of many shards none is emptied for a lower maxmemory") {
   CHECK(full.used() <= full.maxmemory());
   for (const Shard* shard : full.server.shards)
     CHECK(shard->keyspace.size(0) >= 16);  // Each had 62.
+}
+
+TEST_CASE("a lowered maxmemory waits for busy shards, and does not empty the free ones") {
+  for (const size_t free_shards : {1, 8, 40}) {
+    Full full(64);
+    full.flood("new:");
+    const size_t before = full.keys_in_first(free_shards);
+    full.limit(full.used() / 8);
+    for (int round = 0; round < 100; round++)
+      EvictionRound(full.server, 60'000'000).run(nullptr, full.only_first(free_shards));
+    CHECK(full.keys_in_first(free_shards) > before / 4);
+    full.evict();
+    CHECK(full.used() <= full.maxmemory());
+  }
+}
+
+TEST_CASE("a lowered max-size waits for busy shards too") {
+  constexpr size_t kFreeShards = 8;
+  Full full(64);
+  full.limit_only_map(4000);
+  const size_t outside_map = full.keys_in_first(kFreeShards);
+  full.flood("m:");
+  const size_t before = full.keys_in_first(kFreeShards) - outside_map;
+  full.limit_only_map(1000);
+  const MapTablePointer table = full.server.maps.table();
+  const MapNumber map = table->find("m:*");
+  for (int round = 0; round < 100; round++) {
+    MapEvictionRound(full.server, *table, map, {}, 60'000'000)
+        .run(nullptr, full.only_first(kFreeShards));
+  }
+  CHECK(full.keys_in_first(kFreeShards) - outside_map > before / 4);
+  MapEvictionRound(full.server, *table, map, {}, 60'000'000).run(nullptr, full.only_first(64));
+  CHECK(has_room(*table, map, {}));
 }
 
 TEST_CASE("while all of many shards are held, only the first loop keeps trying to evict") {

@@ -55,6 +55,9 @@ bool MapEvictionRound::is_urgent() const {
   return wanted > static_cast<int64_t>(limit + limit / 200);
 }
 
+// Each request frees its own demand, so nobody waits for a round without one.
+bool MapEvictionRound::has_backlog() const { return demand_.bytes == 0 && is_urgent(); }
+
 bool MapEvictionRound::may_evict_in(const Shard& held) {
   is_importing_ |= held.keyspace.is_in_import_mode();
   is_paused_ |= !is_importing_ && held.keyspace.expiry_paused();

@@ -45,6 +45,7 @@ class MapEvictionRound final : SweepingRound {
  private:
   bool is_over() const override { return done() || is_paused_ || is_importing_; }
   bool is_urgent() const override;
+  bool has_backlog() const override;
   bool take_at_bar(Shard& shard, Domain domain) override;
 
   bool may_evict_in(const Shard& held);

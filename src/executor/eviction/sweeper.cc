@@ -92,11 +92,44 @@ Ranking Sweeper::ranking_of(const Shard& held, uint64_t keys, uint64_t keys_in_r
   return keys_in_rings > keys / 2 ? Ranking::kBesideRing : Ranking::kWithoutRing;
 }
 
-// Each shard is sampled by its share of the keys, in draws of up to a line. Busy shards are left
-// out, and the epoch is shorter by their share. False: no key was found.
-bool Sweeper::survey(uint64_t widening) {
-  constexpr uint64_t kKeysPerDrawMax = 8, kRanksLeast = 8;
+// Each shard is sampled by its share of `size`, in draws of up to a line. Busy shards are left out.
+Sweeper::Sampled Sweeper::sample_shards(uint64_t keys, uint64_t keys_in_rings, uint64_t size) {
+  constexpr uint64_t kKeysPerDrawMax = 8;
   constexpr uint64_t kWorkOfShard = 1024, kWorkOfAll = 32 << 10;  // as RankSample counts it
+  const uint64_t per_draw =
+      std::clamp<uint64_t>(keys / server_.shards.size() / 8, 1, kKeysPerDrawMax);
+  Sampled found{.sample = {.bar = sweep_.bar()}};
+  RankSample& sample = found.sample;
+  sample.ranks.reserve(sample_size(keys) + per_draw);
+  uint64_t credit = fast_random() % (keys * per_draw);
+  for (Shard* shard : server_.shards) {
+    const uint64_t here = keys_in(*shard);
+    credit += here * size;
+    const uint64_t wanted = size == keys ? here : credit / (keys * per_draw) * per_draw;
+    credit %= keys * per_draw;
+    if (wanted == 0) continue;
+    const bool is_free = with_lock_(*shard, [&](Shard& held) {
+      if (!domain_.demotes && held.keyspace.expiry_paused()) {
+        round_.take_at_bar(held, domain_);  // which ends the round
+        return;
+      }
+      if (found.asked == 0) sample.bar.ranking = ranking_of(held, keys, keys_in_rings);
+      found.asked += wanted;
+      sample.size_max = sample.ranks.size() + wanted;
+      sample.work_max = kWorkOfShard + kWorkOfAll * wanted / size;
+      held.keyspace.evictor().add_ranks(domain_, sample);
+    });
+    if (!is_free) found.keys_in_busy += keys * wanted / size;
+    if ((is_free && found.asked == 0) || found.asked > 2 * sample_size(keys)) break;
+  }
+  return found;
+}
+
+// If shards are busy, the epoch is shorter by their share. But a backlog would then empty the free
+// shards, epoch after epoch. So its epoch lasts until all shards are swept, and the free shards give
+// a whole sample for it. False: no key was found.
+bool Sweeper::survey(uint64_t widening) {
+  constexpr uint64_t kRanksLeast = 8;
   uint64_t keys = 0, keys_in_rings = 0;
   for (const Shard* shard : server_.shards) {
     const uint64_t here = keys_in(*shard);
@@ -109,45 +142,29 @@ bool Sweeper::survey(uint64_t widening) {
   }
 
   const size_t count = server_.shards.size();
-  const uint64_t size = sample_size(keys);
-  const uint64_t per_draw = std::clamp<uint64_t>(keys / count / 8, 1, kKeysPerDrawMax);
-  RankSample sample{.bar = sweep_.bar()};
-  sample.ranks.reserve(size + per_draw);
-  uint64_t credit = fast_random() % (keys * per_draw), asked = 0, keys_in_busy = 0;
-  for (Shard* shard : server_.shards) {
-    const uint64_t here = keys_in(*shard);
-    credit += here * size;
-    const uint64_t wanted = size == keys ? here : credit / (keys * per_draw) * per_draw;
-    credit %= keys * per_draw;
-    if (wanted == 0) continue;
-    const bool is_free = with_lock_(*shard, [&](Shard& held) {
-      if (!domain_.demotes && held.keyspace.expiry_paused()) {
-        round_.take_at_bar(held, domain_);  // which ends the round
-        return;
-      }
-      if (asked == 0) sample.bar.ranking = ranking_of(held, keys, keys_in_rings);
-      asked += wanted;
-      sample.size_max = sample.ranks.size() + wanted;
-      sample.work_max = kWorkOfShard + kWorkOfAll * wanted / size;
-      held.keyspace.evictor().add_ranks(domain_, sample);
-    });
-    if (!is_free) keys_in_busy += keys * wanted / size;
-    if (is_free && asked == 0) break;
+  Sampled found = sample_shards(keys, keys_in_rings, sample_size(keys));
+  const uint64_t keys_in_free = keys - std::min(keys, found.keys_in_busy);
+  const bool awaits_busy = keys_in_free < keys && round_.has_backlog();
+  if (awaits_busy && keys_in_free < keys / 2) {
+    const uint64_t factor = std::min<uint64_t>(keys / (keys_in_free + 1), count);
+    found = sample_shards(keys, keys_in_rings, std::min(keys, factor * sample_size(keys)));
   }
-  if (asked == 0) {
+  if (found.asked == 0) {
     sweep_.ask_for_survey();
     return true;
   }
 
+  std::vector<int64_t>& ranks = found.sample.ranks;
   const uint64_t at_bar = keys_at_bar(domain_, keys) << widening;
-  const bool has_bar = sample.ranks.size() >= std::min(asked, kRanksLeast);
-  const uint64_t victims = keys_at_bar(domain_, keys - std::min(keys, keys_in_busy)) / 2;
-  sweep_.begin_epoch({.bar = has_bar ? bar_in(sample.ranks, at_bar, keys) : Bar::kNone,
-                      .ranking = sample.bar.ranking,
+  const bool has_bar = ranks.size() >= std::min(found.asked, kRanksLeast);
+  const uint64_t victims =
+      std::clamp<uint64_t>(keys_at_bar(domain_, keys_in_free) / 2, 1, keys / 32 + 16);
+  sweep_.begin_epoch({.bar = has_bar ? bar_in(ranks, at_bar, keys) : Bar::kNone,
+                      .ranking = found.sample.bar.ranking,
                       .keys = keys,
-                      .victims = std::clamp<uint64_t>(victims, 1, keys / 32 + 16),
+                      .victims = awaits_busy ? keys : victims,
                       .shards = count});
-  return !sample.ranks.empty() || keys_in_busy > 0;
+  return !ranks.empty() || keys_in_free < keys;
 }
 
 // When all shards are swept, a new survey lowers the bar. The keys at that bar may all be named by
@@ -164,7 +181,7 @@ Sweeper::End Sweeper::take(Shard* written) {
     met_busy_ = false;
     if (take_in_turn()) return End::kTaken;
     if (searches_ > searches) continue;
-    if (met_busy_ && !round_.is_urgent()) return End::kBusy;
+    if (met_busy_ && (!round_.is_urgent() || round_.has_backlog())) return End::kBusy;
     if (widening > kWideningMax || !survey(widening)) break;
     widening += 2;
   }

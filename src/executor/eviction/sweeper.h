@@ -29,6 +29,9 @@ class SweepingRound {
   virtual bool is_over() const = 0;
   // Returns true if memory is so far above the limit that the round cannot wait for busy shards.
   virtual bool is_urgent() const = 0;
+  // Returns true if that is only because the limit was lowered. No writer needs this memory, so the
+  // round waits for busy shards after all.
+  virtual bool has_backlog() const { return false; }
   // Takes keys at the bar from a locked shard. Returns false if one search found none.
   virtual bool take_at_bar(Shard& shard, Domain domain) = 0;
 
@@ -54,10 +57,17 @@ class Sweeper {
   End take(Shard* written);
 
  private:
+  struct Sampled {
+    RankSample sample;
+    uint64_t asked = 0;         // The free shards were asked for so many ranks.
+    uint64_t keys_in_busy = 0;  // The busy shards have about so many keys.
+  };
+
   uint64_t keys_in(const Shard& shard) const;
   bool take_from(Shard& shard);
   bool take_from_lagging();
   bool take_in_turn();
+  Sampled sample_shards(uint64_t keys, uint64_t keys_in_rings, uint64_t size);
   bool survey(uint64_t widening);
   Ranking ranking_of(const Shard& held, uint64_t keys, uint64_t keys_in_rings) const;
 
