@@ -28,11 +28,14 @@ bool is_paused(const PauseCandidate& w) {
   return kind == ClientPause::Kind::kAll || (kind == ClientPause::Kind::kWrites && may_write(w));
 }
 
-// During FAILOVER both servers are replicas for a moment, and would send a reader to and fro.
+// During FAILOVER both servers are replicas for a moment, and would send a reader to and fro. A
+// read that has waited for a busy shard runs, because only its own loop may look at its session.
 bool needs_master(const PauseCandidate& w) {
+  if (may_write(w)) return true;
+  if (w.stage == DispatchStage::kGranted) return false;
   const Client& client = w.request.session->client;
-  return may_write(w) || (client.routed && !client.reads_replica && (w.flags & kReadonly) &&
-                          w.server.replication.is_replica.load());
+  return client.routed && !client.reads_replica && (w.flags & kReadonly) &&
+         w.server.replication.is_replica.load();
 }
 
 bool may_need_memory(const PauseCandidate& w) {
@@ -114,7 +117,7 @@ constexpr PauseRule kWaitRules[] = {
     {PauseReason::kLogBehind, WaitKind::kDisk, may_write, kFromInput},
     {PauseReason::kReplicasBehind, WaitKind::kReplicas, may_write, kFromInput},
     {PauseReason::kSaverBehind, WaitKind::kDisk, may_write, kFromInput},
-    {PauseReason::kFailover, WaitKind::kFailover, needs_master, kFromInput},
+    {PauseReason::kFailover, WaitKind::kFailover, needs_master},
     {PauseReason::kClusterFailover, WaitKind::kFailover, may_write},
     {PauseReason::kEvictionBehind, WaitKind::kMemory, may_need_memory, kFromInput},
     {PauseReason::kMapBehind, WaitKind::kMemory, may_grow_tiered_map, kFromInput},

@@ -11,10 +11,12 @@ import inspect
 from tests.harness import Runner, Suite, programs
 from tests.harness.runner import positive, tests_in
 
-from . import link_bounds, link_cluster, link_reports, link_reserve, link_short_way, link_slices, link_stops
+from . import (link_bounds, link_cluster, link_failover, link_reports, link_reserve, link_short_way, link_slices,
+               link_stops)
 from .fixture import LinkFixture
 
-SCENARIOS = tests_in(link_cluster, link_bounds, link_reports, link_reserve, link_short_way, link_slices, link_stops)
+SCENARIOS = tests_in(link_cluster, link_bounds, link_reports, link_reserve, link_short_way, link_slices, link_stops,
+                     link_failover)
 SUITE = Suite(__doc__, SCENARIOS, seconds=25)
 
 
