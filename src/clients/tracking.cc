@@ -15,6 +15,9 @@ namespace {
 
 constexpr Bytes kInvalidateChannel = "__redis__:invalidate";  // for RESP2, which has no pushes
 
+// Set while a command posts invalidations before it has ended. It points to the command's client.
+thread_local const ClientInfo* unanswered_client = nullptr;
+
 // For CLIENT LIST.
 void show_tracking(ClientInfo& info, const TrackingMode* mode) {
   const bool redirects = mode != nullptr && mode->redirect != nullptr;
@@ -66,9 +69,12 @@ struct Tracking::Pending {
   void clear_fence() {
     const MutexLock guard(mutex);
     fence = kNoFence;
+    began = posted;
   }
 
-  bool repeats = false;  // see repeat_after_reply(). Only the connection's loop uses it.
+  // Only the connection's loop uses these two.
+  bool repeats = false;  // see repeat_after_reply()
+  uint64_t began = 0;    // the last number from before the deferred command
   Mutex mutex;
   std::list<Invalidation*> unsent GUARDED_BY(mutex);  // in the order of the mailbox
   uint64_t posted GUARDED_BY(mutex) = 0;              // numbers the messages
@@ -78,6 +84,9 @@ struct Tracking::Pending {
 // Keys that a client has to forget, on their way to the loop of who is told.
 class Tracking::Invalidation final : public Message {
  public:
+  // Where the message goes if it is posted during a deferred command, and before its fence.
+  enum class Place : uint8_t { kBeforeReply, kAfterReply, kAroundReply };
+
   // `names`: none for all keys; `apart`: each in a message of its own.
   Invalidation(Tracking& tracking, const Tracked& to, Names names, bool apart)
       : tracking_(tracking),
@@ -93,7 +102,8 @@ class Tracking::Invalidation final : public Message {
   }
 
   // REQUIRES: Tracking::mutex_ is held, so that Pending::unsent has the order of the mailbox.
-  void post() {
+  void post(Place place) {
+    place_ = place;
     {
       const MutexLock guard(pending_->mutex);
       pending_->unsent.push_back(this);
@@ -106,9 +116,9 @@ class Tracking::Invalidation final : public Message {
   void deliver() override {
     tracking_.channels_.delivered(bytes_);
     if (!is_sent_) {
-      const bool precedes_reply = leave_pending();
+      const bool precedes_fence = leave_pending();
       if (told_->session != nullptr) {
-        send(*told_->session, precedes_reply);
+        send(*told_->session, precedes_fence);
       } else if (told_ != client_) {
         tracking_.redirect_broke(client_);
       }
@@ -116,13 +126,13 @@ class Tracking::Invalidation final : public Message {
     delete this;
   }
 
-  void send(Session& session, bool precedes_reply) {
+  void send(Session& session, bool precedes_fence) {
     is_sent_ = true;
     const size_t each = apart_ ? 1 : names_.size();
     size_t at = 0;
     do {
       const size_t count = std::min(each, names_.size() - at);
-      send_names(session, std::span(names_).subspan(at, count), precedes_reply);
+      send_names(session, std::span(names_).subspan(at, count), place_at(session, precedes_fence));
       at += each;
     } while (at < names_.size());
   }
@@ -130,7 +140,7 @@ class Tracking::Invalidation final : public Message {
   uint64_t number() const { return number_; }
 
  private:
-  // Returns true if the message may precede the reply of a deferred command.
+  // Returns true if the message was posted before the fence.
   bool leave_pending() {
     const MutexLock guard(pending_->mutex);
     ASSERT(pending_->unsent.front() == this);
@@ -138,7 +148,14 @@ class Tracking::Invalidation final : public Message {
     return number_ <= pending_->fence;
   }
 
-  void send_names(Session& session, std::span<const std::string> names, bool precedes_reply) const {
+  Place place_at(const Session& session, bool precedes_fence) const {
+    if (!session.keeps_pushes()) return Place::kBeforeReply;
+    if (pending_->repeats) return Place::kAroundReply;
+    if (!precedes_fence) return Place::kAfterReply;
+    return number_ <= pending_->began ? Place::kBeforeReply : place_;
+  }
+
+  void send_names(Session& session, std::span<const std::string> names, Place place) const {
     const int resp = session.client.resp;
     if (resp == 2 && !(is_redirected_ && session.subscribed())) return;  // it can't be told
     const std::string text = reply_text(resp, [&](Reply& reply) {
@@ -154,9 +171,8 @@ class Tracking::Invalidation final : public Message {
       reply.array(names.size());
       for (const std::string& name : names) reply.bulk(name);
     });
-    const bool is_repeated = pending_->repeats && session.keeps_pushes();
-    if (precedes_reply || is_repeated) session.push_before_reply(text);
-    if (!precedes_reply || is_repeated) session.push(text);
+    if (place != Place::kAfterReply) session.push_before_reply(text);
+    if (place != Place::kBeforeReply) session.push(text);
   }
 
   Tracking& tracking_;
@@ -166,6 +182,7 @@ class Tracking::Invalidation final : public Message {
   const bool is_redirected_;  // true also if the client has named itself
   const bool apart_;
   bool is_sent_ = false;
+  Place place_ = Place::kBeforeReply;
   uint64_t number_ = 0;
   size_t bytes_;
 };
@@ -199,7 +216,9 @@ void Tracking::notify(uint64_t id, Names names, bool apart) {
   const auto found = tracked_.find(id);
   if (found == tracked_.end()) return;  // it has left, or is not tracked any more
   if (names.size() > kNamesMax) names.clear();
-  (new Invalidation(*this, found->second, std::move(names), apart))->post();
+  const bool is_own = receiver_of(found->second).get() == unanswered_client;
+  (new Invalidation(*this, found->second, std::move(names), apart))
+      ->post(is_own ? Invalidation::Place::kAfterReply : Invalidation::Place::kBeforeReply);
 }
 
 // ---- the order of invalidations and replies (J4)
@@ -266,6 +285,13 @@ void Tracking::set_fence(const ClientInfo& client) {
   if (pending != nullptr) pending->set_fence();
 }
 
+// The fence cannot serve here, because the command may still lock shards, and show later changes.
+void Tracking::invalidate_now(Effects& effects, const ClientInfo* client) {
+  unanswered_client = client;
+  effects.invalidate_now();
+  unanswered_client = nullptr;
+}
+
 // ---- the session's loop
 
 void Tracking::prepare() {
@@ -325,18 +351,18 @@ std::optional<TrackingMode> Tracking::mode(const Session& session) {
 
 // The message is about keys that the reply of the running command shows, so it follows that (J1).
 void Tracking::notify_all(Session& session) {
-  set_fence(session.info());
   const MutexLock guard(mutex_);
+  unanswered_client = &session.info();
   notify(session.client.id, {}, false);
+  unanswered_client = nullptr;
 }
 
-// The caller holds no shard, so a deferred command may just have read what is invalidated.
+// The caller holds no shard. So a deferred command may just have read what is invalidated (J1), or
+// may yet read a later change (J4).
 void Tracking::invalidate_all() {
   const MutexLock guard(mutex_);
-  for (const auto& [id, tracked] : tracked_) {
-    tracked.pending->set_fence();
-    notify(id, {}, false);
-  }
+  for (const auto& [id, tracked] : tracked_)
+    (new Invalidation(*this, tracked, {}, false))->post(Invalidation::Place::kAroundReply);
 }
 
 size_t Tracking::prefixes() {

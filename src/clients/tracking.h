@@ -26,7 +26,9 @@
 //        a blocked      Its reply is posted at its place among the changes (Effects::post_later()).
 //        client
 //        PUBLISH        In EXEC or a script, it first sends the invalidations so far
-//                       (Effects::invalidate_now()).
+//                       (invalidate_now()). Those for its own client follow the reply.
+//        a followed     It invalidates all keys without holding a shard. While a deferred command
+//        map            has yet to end, that is sent before its reply and again after it.
 //
 // Keys are known by name, whatever their database, as on Redis. A client that reads a key after a
 // change in the same batch is not told of that change.
@@ -102,6 +104,9 @@ class Tracking final : public ChangeListener {
   // -- who holds the shards of the keys
   void on_changes(const Effects& effects) override;
   bool wants_records() const override { return false; }
+  // Sends the invalidations of all changes so far, in the middle of a command of `client`. That may
+  // be nullptr. REQUIRES: as Effects::invalidate_now().
+  static void invalidate_now(Effects& effects, const ClientInfo* client);
 
   // Keys above a lowered limit go, and all of them when no client is left. REQUIRES: this shard is
   // held.
@@ -109,8 +114,9 @@ class Tracking final : public ChangeListener {
 
   // -- any thread
   void invalidate_all();  // tells each client that all keys may have changed
-  // From now on, invalidations may be about keys that the reply of the client's deferred command
-  // shows. So they follow it (J1). Only the first call after clear_fence() counts.
+  // The client's deferred command has ended. Later invalidations may be about keys that its reply
+  // shows, so they follow it (J1). Only the first call after clear_fence() counts, which is that of
+  // the first write-through in a pipeline.
   void set_fence(const ClientInfo& client);
   bool on() const { return clients() > 0; }
   size_t clients() const { return clients_.load(std::memory_order_relaxed); }

@@ -92,10 +92,8 @@ void cmd_unsubscribe(Context& cx, Args args) {
 
 template <ChannelKind kKind>
 void cmd_publish(Context& cx, Args args) {
-  if (Effects* const effects = cx.keys.effects(); effects != nullptr && cx.server.tracking.on()) {
-    if (cx.client.info != nullptr) cx.server.tracking.set_fence(*cx.client.info);
-    effects->invalidate_now();
-  }
+  if (Effects* const effects = cx.keys.effects(); effects != nullptr && cx.server.tracking.on())
+    Tracking::invalidate_now(*effects, cx.client.info);
   cx.reply.integer(static_cast<int64_t>(cx.server.channels.publish(kKind, args[1], args[2])));
   if (cx.server.cluster.shows_slots())  // replicas get it over the bus
     return cx.server.cluster.cluster->publish(kKind == ChannelKind::kShardChannel, args[1],

@@ -31,8 +31,7 @@ bool nobody_waits(std::span<Shard* const> shards) {
 void await_reply(Server& server, const Request& request) {
   Session& session = *request.session;
   session.defer_reply();
-  // In a pipeline of write-throughs, the fence of the first one stays.
-  if (!session.keeps_pushes()) server.tracking.clear_fence(session);
+  server.tracking.clear_fence(session);
   session.keep_pushes();
   note_command(session, request.spec);
 }
@@ -248,6 +247,7 @@ void DeferredCommand::try_again() {
     Output nothing;
     home_.complete(session_, nothing);
   } else if (is_wanted) {
+    session_.push_kept();  // The request has yet to run, so invalidations precede its reply (J4).
     // It has no place in a queue any more, so a pause or a failover may have overtaken it.
     const int64_t now_ms = monotonic_clock_ms();
     if (const auto reason = pause_reason(DispatchStage::kSlice, request(), home_.server, now_ms)) {
@@ -267,7 +267,6 @@ void DeferredCommand::try_again() {
 bool DeferredCommand::awaits_values() {
   Signal* const signal = request_wait_.next_signal(monotonic_clock_ms());
   if (signal == nullptr) return false;
-  session_.push_kept();  // the request has not run, so invalidations need not wait for its reply
   park(*signal);
   return true;
 }

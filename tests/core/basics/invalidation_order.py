@@ -178,3 +178,29 @@ def test_invalidation_before_deferred_reply(fixture: Fixture) -> None:
                     assert writer.read() is None
                 first, second = two_next(worker)
                 assert first == INVALIDATION and second in (b"job", [b"q", b"job"]), (poll, first, second)
+
+
+@sanitized
+def test_invalidation_before_reply_of_publisher(fixture: Fixture) -> None:
+    """a script that has published gets its reply after the invalidations of other clients, and before its own"""
+    # The three keys have three lock stripes. The script locks that of `q` only after it is released.
+    call = ("EVAL", "redis.call('SET', KEYS[1], 'new') " + HOLD + "return redis.call('LPOP', 'q')", 1, "b")
+    own = [b"invalidate", [b"b"]]
+    cases: list[tuple[list[Request], list[Any]]] = [
+        ([call], [INVALIDATION, b"job", own]),
+        ([("MULTI",), ("CLIENT", "TRACKING", "ON"), call, ("EXEC",)],
+         [b"OK", b"QUEUED", b"QUEUED", INVALIDATION, [b"OK", b"job"], [b"invalidate", None], own])]
+    for threads in THREADS:
+        with fixture.running(["--threads", threads, "--busy-reply-threshold", 1_000_000]) as server:
+            worker, writer = tracking_client(fixture, server), fixture.connect(server)
+            for requests, expected in cases:
+                worker.call("MGET", "k", "b")
+                until("nobody releases", lambda: writer.call("PUBSUB", "NUMSUB", "release")[1] == 0)
+                with server.connect() as listener:
+                    listener.call("SUBSCRIBE", "holds")
+                    worker.send_requests(requests)
+                    listener.read()
+                    writer.call_all(lines("SET k new; LPUSH q job"))
+                    listener.call("SUBSCRIBE", "release")
+                    received = [worker.read() for _ in expected]
+                assert received == expected, received
