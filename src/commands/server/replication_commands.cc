@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "executor/home_loop.h"
 #include "replication/master/replica_peer.h"
+#include "replication/replica/log_room.h"
 #include "replication/replica/master_identity.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
@@ -146,6 +147,14 @@ void replconf_node_id(Context& cx) {
   cx.reply.simple(cluster->view()->myself().id);
 }
 
+// A replica with a full disk asks whether the keys would fit there
+// (replication/replica/log_room.h).
+void replconf_log_bytes(Context& cx) {
+  constexpr uint64_t kRecordBeyondEntry = 8;  // bytes, as the replica's compactor will estimate
+  const Sums::Logged logged = cx.server.sums.logged(*cx.server.maps.table());
+  cx.reply.integer(static_cast<int64_t>(logged.bytes + logged.keys * kRecordBeyondEntry));
+}
+
 // A replica that is connected has a link of its own (replication/master/replica_link.h). So from a
 // client an ACK means nothing, and gets no reply.
 void cmd_replconf(Context& cx, Args args) {
@@ -155,6 +164,8 @@ void cmd_replconf(Context& cx, Args args) {
   if (equal_ignore_case(args[1], "ack") || equal_ignore_case(args[1], "getack")) return;
   if (args.size() == 3 && equal_ignore_case(args[1], replication::kNodeIdOption))
     return replconf_node_id(cx);
+  if (args.size() == 3 && equal_ignore_case(args[1], replication::kLogBytesOption))
+    return replconf_log_bytes(cx);
   const std::span<const Bytes> argv = args.argv().subspan(1);
   const std::string wrong = replication::ReplicaPeer().say(argv);
   if (!wrong.empty()) return cx.reply.error(wrong);

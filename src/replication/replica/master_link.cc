@@ -17,7 +17,6 @@
 #include "persist/log_reserve.h"
 #include "rdb/origin.h"
 #include "replication/master/replica_peer.h"
-#include "replication/replica/part_disk_use.h"
 #include "resp/request_encoder.h"
 #include "server_state/feature_table.h"
 
@@ -48,6 +47,7 @@ MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
     : home_(home),
       master_(std::move(master)),
       options_(home.options()),
+      room_(home.aof(), options_),
       handshake_lines_(handshake_line_reader()),
       broke_ms_(broke_ms) {
   if (master_.host.empty())
@@ -107,11 +107,22 @@ void MasterLink::tick(int64_t now_ms) {
   // While all keys are loaded, the master may have nothing to say.
   if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
     return fail("it was silent for longer than repl-timeout");
+  if (stage_ == Stage::kStream && may_tell_log_bytes_ && room_.waits_in_vain(now_ms))
+    return leave_stream();
   if (now_ms - told_ms_ < kTellEveryMs) return apply_more();
   told_ms_ = now_ms;
   if (stage_ == Stage::kLoading) return socket_->send("\n");
+  if (stage_ == Stage::kAwaitsRoom) return ask(Stage::kLogBytes);
   if (stage_ == Stage::kStream) send_ack(home_.applier().offset());
   apply_more();
+}
+
+void MasterLink::leave_stream() {
+  log::warning("replication",
+               "the disk of the AOF lacks room for the master's data, so this replica stops "
+               "replicating until they fit; delete keys at the master, or add space");
+  has_left_stream_ = true;
+  disconnect();
 }
 
 void MasterLink::watch_log() {
@@ -166,6 +177,8 @@ void MasterLink::connect() {
   follows_ = false;
   stream_.begin(0);
   next_part_.reset();
+  room_.end_wait();
+  keys_fit_.reset();
   stage_ = Stage::kConnecting;
   heard(monotonic_clock_ms());
   log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
@@ -267,6 +280,8 @@ void MasterLink::ask(Stage stage) {
       return send({"REPLCONF", kNodeIdOption, "?"});
     case Stage::kMyId:
       return send({"CLUSTER", "MYID"});
+    case Stage::kLogBytes:
+      return send({"REPLCONF", kLogBytesOption, "?"});
     case Stage::kOwnId:  // Valkey 9 needs it to name its successor
       return send({"REPLCONF", "set-cluster-node-id", home_.node_id()});
     case Stage::kPsync:
@@ -279,7 +294,8 @@ void MasterLink::ask(Stage stage) {
 }
 
 void MasterLink::send_psync() {
-  const std::string id = needs_full_sync_ ? "" : home_.history();
+  const bool replaces_log = has_left_stream_ && keys_fit_ == true && room_.is_short();
+  const std::string id = needs_full_sync_ || replaces_log ? "" : home_.history();
   const int64_t offset = home_.applier().offset();
   if (id.empty()) return send({"PSYNC", "?", "-1"});
   log::info("replication", "Trying a partial resynchronization (request %s:%lld).", id.c_str(),
@@ -313,7 +329,10 @@ void MasterLink::answered(const std::string& line) {
     case Stage::kNodeId:
     case Stage::kMyId:
       return id_answered(line);
+    case Stage::kLogBytes:
+      return log_bytes_answered(line);
     case Stage::kAwaitsBus:
+    case Stage::kAwaitsRoom:
       return fail("it sent " + line + " without a request");
     case Stage::kPsync:
       return psync_answered(line);
@@ -343,10 +362,26 @@ void MasterLink::id_answered(const std::string& line) {
 
 void MasterLink::check_id(Bytes reached_id) {
   const bool is_cobnut = stage_ == Stage::kNodeId;
-  if (may_sync_from(master_.id, reached_id)) return ask(is_cobnut ? Stage::kPsync : Stage::kOwnId);
-  fail("node " + std::string(reached_id) + " listens there, but this replica follows node " +
-       master_.id + " and keeps its keys");
+  if (!may_sync_from(master_.id, reached_id)) {
+    return fail("node " + std::string(reached_id) +
+                " listens there, but this replica follows node " + master_.id +
+                " and keeps its keys");
+  }
+  may_tell_log_bytes_ = is_cobnut;
+  if (!is_cobnut) return ask(Stage::kOwnId);
+  ask(room_.is_log_large() ? Stage::kLogBytes : Stage::kPsync);
 }
+
+// A master of an earlier version answers with an error. Then this replica waits in its stream.
+void MasterLink::log_bytes_answered(const std::string& line) {
+  const auto bytes = line.starts_with(':') ? parse_uint(Bytes(line).substr(1)) : std::nullopt;
+  may_tell_log_bytes_ = bytes.has_value();
+  keys_fit_ = bytes ? std::optional(room_.fits(*bytes)) : std::nullopt;
+  if (!has_left_stream_ || !lacks_room_for_keys()) return ask(Stage::kPsync);
+  stage_ = Stage::kAwaitsRoom;
+}
+
+bool MasterLink::lacks_room_for_keys() const { return keys_fit_ == false && room_.is_short(); }
 
 void MasterLink::psync_answered(const std::string& line) {
   std::vector<std::string> argv = split_words(line);
@@ -361,6 +396,7 @@ void MasterLink::psync_answered(const std::string& line) {
   if (argv[0] == "+FULLRESYNC" && argv.size() == 3) {
     const auto offset = parse_int(argv[2]);
     if (!rdb::Origin::is_id(argv[1]) || !offset || *offset < 0) return fail("it answered " + line);
+    if (lacks_room_for_keys()) return leave_stream();
     log::info("replication", "Full resync from master: %s:%s", argv[1].c_str(), argv[2].c_str());
     sync_id_ = argv[1];
     sync_offset_ = *offset;
@@ -420,7 +456,7 @@ void MasterLink::begin_snapshot(const std::string& line) {
   snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
   const uint64_t memory_max = available_memory() / kSnapshotShare;
   // The old AOF may fill the disk, and can only go when this snapshot has replaced its keys (W11).
-  if (home_.aof().on.load() && home_.backup_hooks() == nullptr)
+  if (home_.aof().on.load() && (home_.backup_hooks() == nullptr || keys_fit_ == true))
     snapshot_->allow_memory(std::min(memory_max, home_.aof().bytes.load()));
   const Status begun = snapshot_->begin(line, options_.dir, memory_max);
   if (!begun.ok()) return fail(begun.error());
@@ -460,7 +496,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   }
   wait_ms_ = 0;
   follows_ = true;
-  needs_full_sync_ = false;
+  needs_full_sync_ = has_left_stream_ = false;
   log_marks_.clear();
   on_disk_ = awaited_on_disk_ = 0;
   note_log();
@@ -478,6 +514,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
 void MasterLink::begin_stream(int64_t offset) {
   stage_ = Stage::kStream;
   follows_ = true;
+  has_left_stream_ = false;
   wait_ms_ = 0;
   stream_.begin(offset);
   begin_reports();
@@ -534,31 +571,12 @@ int64_t MasterLink::offset_on_disk() {
   return on_disk_;
 }
 
-// Each kind of write goes on for one step longer than on a master (disk_space.h), and removals
-// never wait. So a master with an equal disk refuses first, and its deletions arrive here.
-bool MasterLink::lacks_room_for(const StreamPart& part) {
-  const AppendOnlyLogState& aof = home_.aof();
-  // A small AOF is not what fills the disk. One that cannot be written has its own limit.
-  const bool fills_disk = home_.backup_hooks() != nullptr && aof.on.load() && aof.write_ok.load() &&
-                          aof.bytes.load() > options_.min_free_disk / 2;
-  if (!fills_disk || aof.log->refusal(DiskUse::kChange).empty()) return waits_for_room_ = false;
-  const DiskUse use = disk_use_of_part(part);
-  const bool waits = use == DiskUse::kGrow ||
-                     (use == DiskUse::kChange && !aof.log->refusal(DiskUse::kPop).empty());
-  if (waits && !std::exchange(waits_for_room_, true)) {
-    log::warning("replication",
-                 "the disk of the AOF is nearly full, so this replica accepts no changes from its "
-                 "master until it has room");
-  }
-  return waits;
-}
-
 void MasterLink::apply_more() {
   stream_.fit_into(home_.queue_bytes());
   if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
   if (!next_part_) next_part_ = stream_.take();
-  if (next_part_ && lacks_room_for(*next_part_)) return;
+  if (next_part_ && home_.backup_hooks() != nullptr && room_.must_wait(*next_part_)) return;
   if (auto part = std::exchange(next_part_, std::nullopt)) {
     asked_at_ = part->asked_at;
     successor_ = part->successor;

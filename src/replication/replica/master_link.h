@@ -13,7 +13,7 @@
 // its own limits.
 //
 // In a cluster or a failover group, it also waits before a change that would take the disk's room
-// for deletions. Any other replica suspends its AOF instead (W11 of log_writer.h).
+// for deletions (log_room.h). Any other replica suspends its AOF instead (W11 of log_writer.h).
 //
 // Owner: the replication thread.
 #pragma once
@@ -32,6 +32,7 @@
 #include "replication/replica/applier.h"
 #include "replication/replica/incoming_snapshot.h"
 #include "replication/replica/incoming_stream.h"
+#include "replication/replica/log_room.h"
 #include "replication/replica/master_identity.h"
 #include "replication/replica/snapshot_loader.h"
 #include "resp/reply_parser.h"
@@ -126,6 +127,9 @@ class MasterLink final : private PeerSocket::Owner {
     // The server has refused to report its node id, so the link sends nothing and waits for the
     // cluster bus to identify it.
     kAwaitsBus,
+    kLogBytes,
+    // The master's keys do not fit this disk, so the link asks for their size again in a second.
+    kAwaitsRoom,
     kOwnId,
     kPsync,
     // Waiting for the snapshot's first line. A master without PSYNC is sent SYNC in this stage.
@@ -154,13 +158,15 @@ class MasterLink final : private PeerSocket::Owner {
   void answered(const std::string& line);
   void id_answered(const std::string& line);
   void check_id(Bytes reached_id);
+  void log_bytes_answered(const std::string& line);
   void psync_answered(const std::string& line);
   void begin_snapshot(const std::string& line);
   Bytes read_snapshot(Bytes bytes);
   void begin_loading();
   void begin_stream(int64_t offset);
   void apply_more();
-  bool lacks_room_for(const StreamPart& part);
+  void leave_stream();
+  bool lacks_room_for_keys() const;
   bool is_drained();
   void watch_log();
   void heard(int64_t now_ms);
@@ -168,6 +174,7 @@ class MasterLink final : private PeerSocket::Owner {
   Home& home_;
   Master master_;
   Options options_;  // copy of the options, refreshed in each tick()
+  LogRoom room_;
   Stage stage_ = Stage::kWaits;
   // Whether the master accepted REPLCONF version. Valkey does, and Redis does not.
   bool takes_version_ = false;
@@ -179,6 +186,11 @@ class MasterLink final : private PeerSocket::Owner {
   std::string sync_id_;
   int64_t sync_offset_ = 0;
   bool needs_full_sync_ = false;  // set when a command of the master has hit a damaged cold value
+  bool may_tell_log_bytes_ = false;  // whether the master may know kLogBytesOption
+  // Whether the master's keys fit this disk. It is empty until the master has told their size on
+  // this connection.
+  std::optional<bool> keys_fit_;
+  bool has_left_stream_ = false;  // set from leave_stream() until a stream begins again
   std::unique_ptr<IncomingSnapshot> snapshot_;
   IncomingStream stream_;
   std::optional<StreamPart> next_part_;  // taken from `stream_`, and waiting for room on the disk
@@ -199,7 +211,6 @@ class MasterLink final : private PeerSocket::Owner {
   CopyReport reported_;
   bool is_gated_ = false;        // whether BackupHooks::may_follow() forbids connecting
   bool waits_for_disk_ = false;  // whether the warning about the unwritable AOF has been logged
-  bool waits_for_room_ = false;  // the same for the warning about the reserve
 
   // -- Times and durations, in milliseconds of the monotonic clock
   int64_t retry_ms_ = 0;

@@ -34,6 +34,10 @@
 //       deletions. It suspends its log instead: the files end with a whole frame, later frames are
 //       dropped, and the log does not count as whole. Only another log ends that state. So no file
 //       has a gap, and a start finds the keys and the checkpoint of one earlier moment, or none.
+//   W12  A replica in a cluster or a failover group never suspends a whole log, because nodes.conf
+//       may promise that log's writes (I30). It stops applying changes instead. It suspends only a
+//       log that does not hold all keys yet, as after a full sync, for which nodes.conf promises
+//       nothing. So its old files are deleted only while it has newer keys in memory.
 #pragma once
 
 #include <atomic>

@@ -37,10 +37,9 @@ uint64_t unshared_bytes(const Inventory& files) {
 
 }  // namespace
 
-// In a cluster or a failover group, elections rely on the log (I30). Such a replica waits instead
-// (master_link.h).
+// In a cluster or a failover group, elections rely on a log that is whole (W12).
 bool LogWriter::may_suspend() const {
-  return server_.replication.is_replica.load() && !server_.cluster.has_bus() &&
+  return server_.replication.is_replica.load() && !(server_.cluster.has_bus() && is_whole()) &&
          server_.aof.on.load() && !server_.aof.failed.load();
 }
 
