@@ -10,16 +10,10 @@
 #include "base/machine_memory.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "config/failover_options.h"
-#include "config/option_table.h"
 #include "io/sockets.h"
 #include "io/tls.h"
 #include "persist/log_reserve.h"
-#include "rdb/origin.h"
-#include "replication/master/replica_peer.h"
-#include "replication/replica/part_disk_use.h"
 #include "resp/request_encoder.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut::replication {
 namespace {
@@ -48,6 +42,7 @@ MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
     : home_(home),
       master_(std::move(master)),
       options_(home.options()),
+      room_(home.aof(), options_),
       handshake_lines_(handshake_line_reader()),
       broke_ms_(broke_ms) {
   if (master_.host.empty())
@@ -107,11 +102,22 @@ void MasterLink::tick(int64_t now_ms) {
   // While all keys are loaded, the master may have nothing to say.
   if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
     return fail("it was silent for longer than repl-timeout");
+  if (stage_ == Stage::kStream && may_tell_log_bytes_ && room_.waits_in_vain(now_ms))
+    return leave_stream();
   if (now_ms - told_ms_ < kTellEveryMs) return apply_more();
   told_ms_ = now_ms;
   if (stage_ == Stage::kLoading) return socket_->send("\n");
+  if (stage_ == Stage::kAwaitsRoom) return ask(Stage::kLogBytes);
   if (stage_ == Stage::kStream) send_ack(home_.applier().offset());
   apply_more();
+}
+
+void MasterLink::leave_stream() {
+  log::warning("replication",
+               "the disk of the AOF lacks room for the master's data, so this replica stops "
+               "replicating until they fit; delete keys at the master, or add space");
+  has_left_stream_ = true;
+  disconnect();
 }
 
 void MasterLink::watch_log() {
@@ -166,6 +172,8 @@ void MasterLink::connect() {
   follows_ = false;
   stream_.begin(0);
   next_part_.reset();
+  room_.end_wait();
+  keys_fit_.reset();
   stage_ = Stage::kConnecting;
   heard(monotonic_clock_ms());
   log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
@@ -225,164 +233,6 @@ void MasterLink::disconnect() {
 
 void MasterLink::wait_longer() { wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeastMs, kRetryMostMs); }
 
-// ---- the handshake
-
-void MasterLink::send(std::initializer_list<Bytes> argv) {
-  socket_->send(encode_request({argv.begin(), argv.size()}));
-}
-
-// Sends this request, or the next one that is needed.
-void MasterLink::ask(Stage stage) {
-  stage_ = stage;
-  switch (stage) {
-    case Stage::kPing:
-      return send({"PING"});
-    case Stage::kAuth:
-      if (master_password(options_).empty()) return ask(Stage::kPort);
-      if (options_.masteruser.empty()) return send({"AUTH", master_password(options_)});
-      return send({"AUTH", options_.masteruser, master_password(options_)});
-    case Stage::kPort: {
-      const bool names_tls = options_.tls_replication && options_.tls_port != 0;
-      const int64_t own_port = names_tls ? options_.tls_port : options_.port;
-      const int64_t port =
-          options_.replica_announce_port != 0 ? options_.replica_announce_port : own_port;
-      return send({"REPLCONF", "listening-port", std::to_string(port)});
-    }
-    case Stage::kAddress:
-      if (options_.replica_announce_ip.empty()) return ask(Stage::kCapabilities);
-      return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
-    case Stage::kCapabilities: {
-      std::vector<Bytes> argv = {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut"};
-      for (const FeatureRow& row : kFeatures.rows()) {
-        argv.emplace_back("capa");
-        argv.push_back(row.capability);
-      }
-      socket_->send(encode_request(argv));
-      return;
-    }
-    case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
-      return send({"REPLCONF", "version", "9.1.0"});
-    case Stage::kNodeId:
-      if (master_.id.empty()) return ask(Stage::kPsync);
-      return send({"REPLCONF", kNodeIdOption, "?"});
-    case Stage::kMyId:
-      return send({"CLUSTER", "MYID"});
-    case Stage::kOwnId:  // Valkey 9 needs it to name its successor
-      return send({"REPLCONF", "set-cluster-node-id", home_.node_id()});
-    case Stage::kPsync:
-      return send_psync();
-    case Stage::kSync:
-      return socket_->send("SYNC\r\n");
-    default:
-      ASSERT_EQ(static_cast<int>(stage), -1);
-  }
-}
-
-void MasterLink::send_psync() {
-  const std::string id = needs_full_sync_ ? "" : home_.history();
-  const int64_t offset = home_.applier().offset();
-  if (id.empty()) return send({"PSYNC", "?", "-1"});
-  log::info("replication", "Trying a partial resynchronization (request %s:%lld).", id.c_str(),
-            static_cast<long long>(offset) + 1);
-  const std::string next = std::to_string(offset + 1);
-  master_.takes_over ? send({"PSYNC", id, next, "FAILOVER"}) : send({"PSYNC", id, next});
-}
-
-// An error reply closes the link only if the handshake cannot succeed without that step.
-void MasterLink::answered(const std::string& line) {
-  const auto is = [&](Bytes begin) { return Bytes(line).starts_with(begin); };
-  switch (stage_) {
-    case Stage::kPing:
-      // The old master of a forming group may have no password, and would refuse `requirepass`.
-      if (is("+") && options_.masterauth.empty() && options_.masteruser.empty())
-        return ask(Stage::kPort);
-      if (is("+") || is("-NOAUTH") || is("-NOPERM") || is("-ERR operation not permitted"))
-        return ask(Stage::kAuth);
-      return fail("it answered PING with " + line);
-    case Stage::kAuth:
-      if (is("+")) return ask(Stage::kPort);
-      return fail("Unable to AUTH to MASTER: " + line);
-    case Stage::kVersion:
-      takes_version_ = is("+");
-      return ask(Stage::kNodeId);
-    case Stage::kPort:
-    case Stage::kAddress:
-    case Stage::kCapabilities:
-    case Stage::kOwnId:
-      return ask(static_cast<Stage>(static_cast<uint8_t>(stage_) + 1));
-    case Stage::kNodeId:
-    case Stage::kMyId:
-      return id_answered(line);
-    case Stage::kAwaitsBus:
-      return fail("it sent " + line + " without a request");
-    case Stage::kPsync:
-      return psync_answered(line);
-    case Stage::kSync:
-      return begin_snapshot(line);
-    default:
-      ASSERT_EQ(static_cast<int>(stage_), -1);
-  }
-}
-
-void MasterLink::id_answered(const std::string& line) {
-  if (stage_ == Stage::kNodeId) {
-    const bool is_id = line.starts_with('+') && rdb::Origin::is_id(Bytes(line).substr(1));
-    return is_id ? check_id(Bytes(line).substr(1)) : ask(Stage::kMyId);
-  }
-  if (line.starts_with('$')) return;  // the id is in the next line
-  if (!line.starts_with('-')) return check_id(line);
-  log::info("replication",
-            "%s:%lld does not report its node id, so the sync waits until node %s answers there on "
-            "the cluster bus: %s",
-            master_.host.c_str(), static_cast<long long>(master_.port), master_.id.c_str(),
-            printable(line, 128).c_str());
-  stage_ = Stage::kAwaitsBus;
-  refused_ms_ = monotonic_clock_ms();
-  home_.link_changed();
-}
-
-void MasterLink::check_id(Bytes reached_id) {
-  const bool is_cobnut = stage_ == Stage::kNodeId;
-  if (may_sync_from(master_.id, reached_id)) return ask(is_cobnut ? Stage::kPsync : Stage::kOwnId);
-  fail("node " + std::string(reached_id) + " listens there, but this replica follows node " +
-       master_.id + " and keeps its keys");
-}
-
-void MasterLink::psync_answered(const std::string& line) {
-  std::vector<std::string> argv = split_words(line);
-  if (argv.empty()) return fail("it answered PSYNC with a blank line");
-  if (line.starts_with('+')) {
-    const bool names_make = argv.back() == kRedisMake || argv.back() == kValkeyMake;
-    home_.applier().set_speaks_valkey(names_make ? argv.back() == kValkeyMake : takes_version_);
-    if (names_make) argv.pop_back();
-  }
-  if (master_.takes_over && !line.starts_with('+'))
-    return fail("Failover target rejected psync request: " + line);
-  if (argv[0] == "+FULLRESYNC" && argv.size() == 3) {
-    const auto offset = parse_int(argv[2]);
-    if (!rdb::Origin::is_id(argv[1]) || !offset || *offset < 0) return fail("it answered " + line);
-    log::info("replication", "Full resync from master: %s:%s", argv[1].c_str(), argv[2].c_str());
-    sync_id_ = argv[1];
-    sync_offset_ = *offset;
-    stage_ = Stage::kSync;
-    // After FAILOVER FORCE, the new master may have taken over without the last changes.
-    if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
-  } else if (argv[0] == "+CONTINUE") {
-    log::info("replication", "Successful partial resynchronization with master.");
-    if (argv.size() > 1 && rdb::Origin::is_id(argv[1])) home_.rename_history(argv[1]);
-    if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
-    begin_stream(home_.applier().offset());
-  } else if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
-    fail("it can't sync now: " + line);
-  } else if (line.starts_with('-')) {
-    sync_id_.clear();
-    sync_offset_ = 0;
-    ask(Stage::kSync);
-  } else {
-    fail("it answered PSYNC with " + line);
-  }
-}
-
 // ---- what arrives
 
 void MasterLink::on_bytes(Bytes bytes) {
@@ -420,7 +270,7 @@ void MasterLink::begin_snapshot(const std::string& line) {
   snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
   const uint64_t memory_max = available_memory() / kSnapshotShare;
   // The old AOF may fill the disk, and can only go when this snapshot has replaced its keys (W11).
-  if (home_.aof().on.load() && home_.backup_hooks() == nullptr)
+  if (home_.aof().on.load() && (home_.backup_hooks() == nullptr || keys_fit_ == true))
     snapshot_->allow_memory(std::min(memory_max, home_.aof().bytes.load()));
   const Status begun = snapshot_->begin(line, options_.dir, memory_max);
   if (!begun.ok()) return fail(begun.error());
@@ -460,7 +310,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   }
   wait_ms_ = 0;
   follows_ = true;
-  needs_full_sync_ = false;
+  needs_full_sync_ = has_left_stream_ = false;
   log_marks_.clear();
   on_disk_ = awaited_on_disk_ = 0;
   note_log();
@@ -478,6 +328,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
 void MasterLink::begin_stream(int64_t offset) {
   stage_ = Stage::kStream;
   follows_ = true;
+  has_left_stream_ = false;
   wait_ms_ = 0;
   stream_.begin(offset);
   begin_reports();
@@ -534,31 +385,12 @@ int64_t MasterLink::offset_on_disk() {
   return on_disk_;
 }
 
-// Each kind of write goes on for one step longer than on a master (disk_space.h), and removals
-// never wait. So a master with an equal disk refuses first, and its deletions arrive here.
-bool MasterLink::lacks_room_for(const StreamPart& part) {
-  const AppendOnlyLogState& aof = home_.aof();
-  // A small AOF is not what fills the disk. One that cannot be written has its own limit.
-  const bool fills_disk = home_.backup_hooks() != nullptr && aof.on.load() && aof.write_ok.load() &&
-                          aof.bytes.load() > options_.min_free_disk / 2;
-  if (!fills_disk || aof.log->refusal(DiskUse::kChange).empty()) return waits_for_room_ = false;
-  const DiskUse use = disk_use_of_part(part);
-  const bool waits = use == DiskUse::kGrow ||
-                     (use == DiskUse::kChange && !aof.log->refusal(DiskUse::kPop).empty());
-  if (waits && !std::exchange(waits_for_room_, true)) {
-    log::warning("replication",
-                 "the disk of the AOF is nearly full, so this replica accepts no changes from its "
-                 "master until it has room");
-  }
-  return waits;
-}
-
 void MasterLink::apply_more() {
   stream_.fit_into(home_.queue_bytes());
   if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
   if (!next_part_) next_part_ = stream_.take();
-  if (next_part_ && lacks_room_for(*next_part_)) return;
+  if (next_part_ && home_.backup_hooks() != nullptr && room_.must_wait(*next_part_)) return;
   if (auto part = std::exchange(next_part_, std::nullopt)) {
     asked_at_ = part->asked_at;
     successor_ = part->successor;
