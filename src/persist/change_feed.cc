@@ -44,7 +44,10 @@ void ChangeFeed::remove_reader(StreamReader& reader) {
     follower_ = nullptr;
     followed_ = nullptr;
   }
-  if (stream_.readers().empty()) server_.change_listeners.remove(*this);
+  if (stream_.readers().empty()) {
+    server_.change_listeners.remove(*this);
+    stream_.note_unrecorded_change();  // E4
+  }
   if (!server_.pauses.has(reader.pause_reason())) return;
   server_.pauses.end(reader.pause_reason());
   server_.resume_clients();

@@ -8,7 +8,8 @@
 //   E3  It never waits for a reader. If one is too far behind, commands that write pause
 //       (clients/pauses.h) until it has caught up.
 //   E4  A checkpoint stands in the frame of the changes that it follows, or alone in a frame that
-//       counts as a copy, because nothing has changed.
+//       counts as a copy, because nothing has changed. It is not repeated after a full sync, or
+//       after a time in which nothing was recorded.
 //
 // Any thread, except where it says otherwise.
 #pragma once

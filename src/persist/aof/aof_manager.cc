@@ -505,6 +505,7 @@ Status AofManager::verify() {
 }
 
 Status AofManager::begin_anew() {
+  feed_.stream().note_unrecorded_change();  // The last checkpoint is that of the old keys (E4).
   if (!server_.aof.on.load() && !is_rewriting_once()) return Ok{};
   Status begun = begin_beside_data(path());
   compactor_.begin();  // also after an error, which has ended the one that ran

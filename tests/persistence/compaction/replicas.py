@@ -1,5 +1,5 @@
 """Masters and replicas whose logs are compacted."""
-from tests.harness import HOST
+from tests.harness import HOST, until
 from tests.harness.fixtures.log import LogFixture, LogNode
 from tests.harness.fixtures.maps import syncs_of
 from tests.harness.marks import long
@@ -92,3 +92,44 @@ def test_partial_resync(fixture: LogFixture) -> None:
     twins.restart(master.terminate)
     check_replica(twins, replica)
     assert syncs_of(master) == (0, 1)
+
+
+SILENT = ["--repl-ping-replica-period", 3600]  # A PING would give the replica a new checkpoint.
+
+
+def pair_with_counter(fixture: LogFixture) -> tuple[LogNode, LogNode]:
+    master = fixture.unlogged(*SILENT)
+    replica = fixture.logged("--replicaof", HOST, master.port)
+    replica.await_link()
+    master.order("SET", "counter", 0)
+    await_sync(master, replica)
+    replica.await_compacted()
+    return master, replica
+
+
+def check_counter_after_restart(master: LogNode, replica: LogNode) -> None:
+    replica.await_compacted()
+    replica.restart(replica.terminate).close()
+    master.ask("INCR", "counter")
+    await_sync(master, replica)
+    assert replica.ask("GET", "counter") == master.ask("GET", "counter")
+
+
+def test_checkpoint_ends_with_full_sync(fixture: LogFixture) -> None:
+    """a replica that has synced from another server does not resume at the offset of its old keys"""
+    master, replica = pair_with_counter(fixture)
+    other = fixture.unlogged(*SILENT)
+    other.order("SET", "counter", 100)
+    replica.order("REPLICAOF", HOST, other.port)
+    until("the replica has the other keys", lambda: replica.ask("GET", "counter") == b"100")
+    check_counter_after_restart(master, replica)
+
+
+def test_checkpoint_ends_without_log(fixture: LogFixture) -> None:
+    """a replica whose AOF was off for a while does not apply the changes of that time twice"""
+    master, replica = pair_with_counter(fixture)
+    replica.order("CONFIG", "SET", "appendonly", "no")
+    master.ask("INCR", "counter")
+    await_sync(master, replica)
+    replica.order("CONFIG", "SET", "appendonly", "yes")
+    check_counter_after_restart(master, replica)

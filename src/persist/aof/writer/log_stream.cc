@@ -94,6 +94,11 @@ uint64_t LogStream::append_unless_changed(uint64_t since, Bytes records, int64_t
   return append_small(records, now_ms, flags, 0);
 }
 
+void LogStream::note_unrecorded_change() {
+  const MutexLock guard(mutex_);
+  changed_ = appended_.load() + 1;
+}
+
 uint64_t LogStream::append_small(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) {
   copy_frame(reserve(sizeof(Frame) + records.size(), flags), records, now_ms, flags, note);
   return appended_.load();

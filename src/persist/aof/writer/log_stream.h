@@ -148,6 +148,8 @@ class LogStream {
   // The same if nothing has changed since this position; copies of the log's compactor are no
   // changes. 0: something has changed, or there is no reader, and nothing was appended.
   uint64_t append_unless_changed(uint64_t since, Bytes records, int64_t now_ms, uint32_t flags);
+  // The keys change without a frame. So all positions up to now count as changed since.
+  void note_unrecorded_change();
   // What is appended from now on lies in files with the serial that is returned, or a higher one.
   // It is at least `least`.
   uint32_t end_file(uint32_t least = 0);
