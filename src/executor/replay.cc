@@ -207,6 +207,8 @@ Status Replay::rename(const Record& record) {
   if (move_value({source, record.db, from}, {target, rename.to_db, to}, Event::kNone) !=
       WriteResult::kOk)
     return Error{"no memory for the value of " + log::user_data(to.bytes, kNameShown)};
+  // The record of an overwritten value is no base for this one, so a compaction must copy it (K4).
+  if (const Found moved = target.peek(rename.to_db, to)) moved.entry->set_location({});
   return Ok{};
 }
 
