@@ -141,7 +141,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
   Status writes = write_from(first, std::move(directory), begun.has_damage);
   RETURN_IF_ERROR(writes);
   compactor_.resume_after(begun.live_bytes, begun.has_locations);
-  compactor_.walk().resume_after(begun.swaps);
+  compactor_.walk().resume_after(begun.swaps, begun.fragmented);
   if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
   if (had_unlogged || (lacks_keys && begun.checkpoint))
     forget_unlogged_keys(server_.maps.in_force());
@@ -235,7 +235,9 @@ Status AofManager::write_from(const FileHeader& first, std::unique_ptr<LogDirect
 Status AofManager::begin_writer(std::unique_ptr<LogDirectory> directory, const FileHeader& first,
                                 bool has_damage) {
   RETURN_IF_ERROR(compactor_.start());
-  return writer_.begin(std::move(directory), first, has_damage);
+  Status begun = writer_.begin(std::move(directory), first, has_damage);
+  compactor_.fit_files_to_disk();
+  return begun;
 }
 
 // Nobody is served before it is over. Otherwise a start after a crash would load the old file
@@ -346,6 +348,7 @@ void AofManager::tick() {
   end_refill();
   watch_single_rewrite();
   watch_suspension();
+  compactor_.fit_files_to_disk();
   if (was_suspended_) return;
   if (!aof.on.load() || aof.compaction_runs.load() || aof.compaction_scheduled.load()) return;
   if (compactor_.is_due()) begin_generational_compaction();

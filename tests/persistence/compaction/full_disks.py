@@ -26,12 +26,12 @@ BATCH = 10  # requests in a pipeline
 Request = Sequence[object]
 
 
-def on_small_disk(fixture: LogFixture, size: int, *flags: object,
-                  node: LogNode | None = None) -> tuple[LogNode, SmallDisk]:
+def on_small_disk(fixture: LogFixture, size: int, *flags: object, node: LogNode | None = None,
+                  file_bytes: int = MB) -> tuple[LogNode, SmallDisk]:
     node = node or fixture.spare()
     disk = fixture.endings.enter_context(SmallDisk(node.folder).mounted(size))
     node.flags += map(str, ["--appendfsync", "everysec", "--min-free-disk", RESERVE, *flags])
-    node.file_bytes = MB
+    node.file_bytes = file_bytes
     node.restart(node.kill).close()
     return node, disk
 

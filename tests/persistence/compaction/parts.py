@@ -1,8 +1,10 @@
-"""Logs that end between two parts of a large value."""
+"""What a start makes of the parts of a large value."""
 from collections.abc import Iterator
 
+from tests.harness import until
 from tests.harness.fixtures.log import Files, LogFixture, LogNode, files_in
 from tests.harness.requests import lines, run
+from tests.harness.values import digest, send
 
 MEMBERS = 10_000
 VALUES = [(0, "HSET", "HLEN"), (3, "ZADD", "ZCARD")]  # the database of the key x:large, and its commands
@@ -72,3 +74,52 @@ def test_parts_of_logged_values(fixture: LogFixture) -> None:
         node.replace_log(files)
         node.restart(node.kill).close()
         assert sizes(node) == [MEMBERS, MEMBERS]
+
+
+def check_compactions_and_start(node: LogNode) -> int:
+    """Returns how many bytes the compactions have written."""
+    before, written = digest(node), node.figure("cobnut_log_written_bytes")
+    for _ in range(2):
+        node.compact_generations()
+    written = node.figure("cobnut_log_written_bytes") - written
+    node.restart(node.kill).close()
+    assert digest(node) == before
+    node.verify()
+    return written
+
+
+def test_parts_stay_after_start(fixture: LogFixture) -> None:
+    """a start finds all parts of a value in the stream and in older files, so only a change causes a copy"""
+    node = fixture.logged()
+    node.set_file_bytes(64 << 10)
+    write_large_values(node)
+    node.compact()
+    send(node, lines("SWAPDB 0 3"))
+    node.restart(node.kill).close()
+    for _ in range(2):
+        assert check_compactions_and_start(node) < MEMBERS
+    send(node, lines("SWAPDB 0 3; HSET x:large 1 new"))
+    node.restart(node.kill).close()
+    assert check_compactions_and_start(node) > MEMBERS
+
+
+def test_change_between_parts(fixture: LogFixture) -> None:
+    """a value whose only change has fallen between two parts counts as changed after a start"""
+    node, text = fixture.logged(), b"v" * 500
+    node.set_file_bytes(256 << 10)
+    send(node, [("HSET", "large", *(word for field in range(first, first + 500) for word in (field, text)))
+                for first in range(0, 5000, 500)])
+
+    def changes_between_parts() -> bool:
+        written = node.figure("cobnut_log_written_bytes")
+        node.ask("BGREWRITEAOF")
+        until("the first parts are written", lambda: node.figure("cobnut_log_written_bytes") > written + 200_000,
+              pause=0.002)
+        send(node, [("HSET", "large", *(word for field in range(500) for word in (f"new:{field}", written)))])
+        node.await_compacted()
+        stream = b"".join(path.read_bytes() for path in node.generations().stream)
+        return text in stream.partition(b"hset")[2]
+
+    until("a change has fallen between two parts", changes_between_parts)
+    node.restart(node.kill).close()
+    check_compactions_and_start(node)

@@ -166,7 +166,7 @@ def test_kills_between_pieces(fixture: LogFixture) -> None:
 
 
 def test_idle_pieces_stay(fixture: LogFixture) -> None:
-    """compactions mark the pieces of an unchanged value instead of copying it, and a start finds them"""
+    """compactions mark the pieces of an unchanged value instead of copying it, also after a start"""
     pair = Pair(fixture, 4)
     pair.send([("PEXPIREAT", "list", 4102444800000), ("STICK", "stream")])
     pair.node.compact()
@@ -176,6 +176,12 @@ def test_idle_pieces_stay(fixture: LogFixture) -> None:
     assert "(" not in copies_in(pair.node) and pair.node.generations().older
     pair.send([("SWAPDB", 0, 1), ("LPOP", "list")])
     pair.check_restart()
+    for _ in range(2):
+        written = pair.node.figure("cobnut_log_written_bytes")
+        for _ in range(2):
+            pair.node.compact_generations()
+        assert pair.node.figure("cobnut_log_written_bytes") - written < 2 * ELEMENTS * len(TEXT), "more than the list"
+        pair.check_restart()
     assert pair.node.ask("BLESS", "GET", "stream") == pair.twin.ask("BLESS", "GET", "stream") != []
 
 

@@ -1,11 +1,17 @@
 """The steps in which a compaction goes on a disk without room for all changed values. DEBUG LOG-STEP forces them."""
 import random
+from typing import cast
 
-from tests.harness.fixtures.log import LogFixture, LogNode, files_in
+from tests.harness import until
+from tests.harness.fixtures.log import FILE_BYTES, LOGGED, LogFixture, LogNode, files_in
 from tests.harness.fixtures.maps import log_format
-from tests.harness.marks import sanitized
+from tests.harness.marks import needs, sanitized
+from tests.harness.migrations.one_slot import SLOT, STAYING_TAG, TAG, finish_atomic, hold_atomic
+from tests.harness.needs import DIRECT_IO
 from tests.harness.requests import Request
+from tests.harness.slots import SLOTS, tag_of
 from tests.harness.twins import Twins, ripe_twins, start_from
+from tests.harness.values import digest, send
 
 from . import pieces
 
@@ -25,10 +31,7 @@ def first_replayed(node: LogNode) -> str:
     return node.generations().stream[0].name
 
 
-@sanitized
-def test_steps_beside_all_types(fixture: LogFixture) -> None:
-    """a start has all keys after a step that leaves `from` as it was, and after one that moves it a little"""
-    twins = ripe_twins(fixture)
+def check_both_kinds_of_steps(twins: Twins, times: int) -> None:
     node, dice = twins.node, twins.load.dice
     assert log_format(node) < 8
     seen = {"stays": 0, "moves": 0}
@@ -44,18 +47,47 @@ def test_steps_beside_all_types(fixture: LogFixture) -> None:
         node.verify()
         if dice.random() < 0.5:
             twins.restart(node.kill)
-        if min(seen.values()) >= 3:
+        if min(seen.values()) >= times:
             break
         if dice.random() < 0.2:
             twins.ripen()
-    assert min(seen.values()) >= 3, seen
+    assert min(seen.values()) >= times, seen
     assert log_format(node) == 8
+
+
+@sanitized
+def test_steps_beside_all_types(fixture: LogFixture) -> None:
+    """a start has all keys after a step that leaves `from` as it was, and after one that moves it a little"""
+    twins = ripe_twins(fixture)
+    check_both_kinds_of_steps(twins, 3)
     twins.go_on()
 
 
-def jobs(first: int, count: int) -> list[Request]:
+def all_cold(fixture: LogFixture) -> list[object]:
+    """With these flags, each command moves its values to the tier."""
+    return ["--tier-dir", fixture.folder, "--tier-size", "64mb", "--tier-segment-size", "256kb",
+            "--map", "* tier yes", "--tier-debug", "always"]
+
+
+@needs(DIRECT_IO)
+def test_steps_copy_cold_values(fixture: LogFixture) -> None:
+    """the same for values that are in the tier"""
+    twins = ripe_twins(fixture, *all_cold(fixture))
+    check_both_kinds_of_steps(twins, 1)
+    twins.restart(twins.node.kill)
+    assert int(twins.node.info("tier")["tier_cold_keys"]) > 0
+
+
+def jobs(first: int, count: int, tag: str = "") -> list[Request]:
     """Each of them has changed since its whole record."""
-    return [("HSET", f"job:{number}", field, "v" * 100) for number in range(first, first + count) for field in "ab"]
+    return [("HSET", f"{tag}job:{n}", field, "v" * 100) for n in range(first, first + count) for field in "ab"]
+
+
+def small_step(node: LogNode) -> None:
+    size = 2000
+    while not step(node, size):
+        size += size // 4
+        assert size < 1 << 30, "no step gets any further"
 
 
 def test_steps_between_swaps(fixture: LogFixture) -> None:
@@ -66,9 +98,8 @@ def test_steps_between_swaps(fixture: LogFixture) -> None:
         if number % 10 == 9:
             twins.send([("SWAPDB", number % 3, (number + 1) % 3)])
     for number in range(6):
-        before, size = first_replayed(twins.node), 2000
-        while not step(twins.node, size):
-            size += size // 4
+        before = first_replayed(twins.node)
+        small_step(twins.node)
         assert first_replayed(twins.node) > before
         twins.check_copy(spare, files_in(twins.node.data_log))
         if number == 2:
@@ -97,3 +128,35 @@ def test_steps_end_between_pieces(fixture: LogFixture) -> None:
         if within >= 2 and number >= 8:
             break
     assert within >= 2, "too few steps have ended between two pieces"
+
+
+def test_steps_in_slot_migration(fixture: LogFixture) -> None:
+    """steps at both ends keep the keys that are on their way, and do not bring back those that have left"""
+    fixture.flags += [*LOGGED, "--cluster-manual-failover-timeout", "60000"]
+    source, target = nodes = cast(list[LogNode], fixture.cluster([{}, {}]))
+    own_tags = {source: STAYING_TAG, target: tag_of(SLOTS - 1)}
+    for node in nodes:
+        node.set_file_bytes(FILE_BYTES)
+    for number in range(60):
+        send(source, [*jobs(number, 1, TAG), *jobs(number, 1, STAYING_TAG)])
+    gate = hold_atomic(fixture, source, target, "SNAPSHOT-EOF")
+    until("the target has the keys", lambda: target.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == 60)
+    send(source, [("DEL", f"{TAG}job:0"), ("HSET", f"{TAG}job:1", "c", 1), *jobs(60, 5, TAG)])
+    send(target, jobs(0, 1, own_tags[target]))
+    for node in (source, source, target):
+        small_step(node)
+        node.verify()
+    keys = [f"{TAG}job:{number}" for number in range(65)]
+    moved = source.ask("DEBUG", "DIGEST-VALUE", *keys)
+    finish_atomic(fixture, source, gate)
+    until("the source has dropped the keys", lambda: source.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == 0)
+    for node in nodes:
+        send(node, jobs(100, 1, own_tags[node]))
+        assert step(node, 1 << 20)
+        node.verify()
+        before = digest(node)
+        node.restart(node.kill).close()
+        assert digest(node) == before
+    assert target.ask("DEBUG", "DIGEST-VALUE", *keys) == moved
+    assert source.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == 0
+    assert source.ask("DBSIZE") == 61

@@ -9,7 +9,6 @@
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "persist/aof/compactor/frozen_copy.h"
-#include "persist/aof/compactor/value_parts.h"
 #include "persist/cold_faults.h"
 #include "persist/plain_bytes.h"
 #include "types/json/document.h"
@@ -38,6 +37,16 @@ CompactionWalk::CompactionWalk(Server& server, LogStream& stream)
 CompactionWalk::~CompactionWalk() = default;
 
 // ---- while all shards are held
+
+void CompactionWalk::resume_after(const SwapHistory& swaps,
+                                  const std::vector<FragmentedValue>& fragmented) {
+  swaps_ = swaps;
+  shards_.resize(server_.shards.size());
+  for (const FragmentedValue& value : fragmented) {
+    ShardState& shard = shards_[server_.shards.index_of(value.position)];
+    shard.parted[value.numbers.back()] = {.numbers = value.numbers, .bytes = value.bytes};
+  }
+}
 
 void CompactionWalk::begin(Kind kind, uint32_t from) {
   ASSERT(server_.shards.are_all_held());  // G1
@@ -217,6 +226,8 @@ void CompactionWalk::visit(const Name& name, int spoiled_copies) {
   }
   if (FrozenCopy::suits(*found.entry) && freeze(name, *found.entry, spoiled_copies)) return;
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
+  // If values lay across the ends of files, the space of one would cost copies of both neighbours.
+  stream_.end_file_unless_fits(records_.size() + estimate(*found.entry));
   partial_copy_ = PartialCopy{.name = name};
   copy_part();
 }
@@ -432,7 +443,7 @@ void CompactionWalk::drop_partial_copy() {
 // False: too many copies were spoiled.
 bool CompactionWalk::freeze(const Name& name, const Entry& entry, int spoiled_copies) {
   constexpr int kAttemptsForPieces = 3;
-  const FrozenCopy::Form form = FrozenCopy::form_for(entry, stream_.file_bytes());
+  const FrozenCopy::Form form = FrozenCopy::form_for(entry, stream_.usual_file_bytes());
   const bool has_pieces = form == FrozenCopy::Form::kPieces;
   if (spoiled_copies >= (has_pieces ? kAttemptsForPieces : 1)) return false;
   stream_.need_format(entry.has_map_ttl() ? kMapTtlFormat : kSecondFormat);

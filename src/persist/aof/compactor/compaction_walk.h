@@ -18,7 +18,7 @@
 //       may lack its source. The walk comes back to it before the compaction ends.
 //   K5  A large value goes into the stream in parts (value_parts.h). The key has the location of
 //       the last one so far, and the walk remembers the others. So a walk that is aborted within a
-//       value must call drop_partial_copy().
+//       value must call drop_partial_copy(). A start finds the others again (fragment_tracker.h).
 //   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
 //       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
 //   K7  Any other large collection is frozen, and serialized in slices (frozen_copy.h). It may be
@@ -47,6 +47,7 @@
 #include "persist/aof/compactor/cold_documents.h"
 #include "persist/aof/compactor/kept_files.h"
 #include "persist/aof/compactor/live_records.h"
+#include "persist/aof/compactor/value_parts.h"
 #include "persist/aof/files/swap_history.h"
 #include "persist/aof/writer/log_stream.h"
 #include "server_state/server.h"
@@ -78,7 +79,8 @@ class CompactionWalk {
   ~CompactionWalk();
 
   // -- REQUIRES: all shards are held
-  void resume_after(const SwapHistory& swaps) { swaps_ = swaps; }  // those that the start has seen
+  // Takes over what the start has seen.
+  void resume_after(const SwapHistory& swaps, const std::vector<FragmentedValue>& fragmented);
   // Call it where a new file begins. `from` is a serial, and counts only for kGenerational.
   void begin(Kind kind, uint32_t from);
   void forget_swaps_before(uint32_t serial) { swaps_.forget_before(serial); }

@@ -31,7 +31,8 @@
 //   G11  If the changed values do not fit at once, a compaction goes in steps. A step moves `from`
 //       only past the files whose changed values it copies. If it leaves `from` as it was, the
 //       marks of changed keys hold too. Its marks always begin in a later file than those before,
-//       which tells a start which step is the newest.
+//       which tells a start which step is the newest. A step empties whole files, so a small
+//       reserve on a small disk gets small files.
 #pragma once
 
 #include <atomic>
@@ -77,7 +78,8 @@ class Compactor {
 
   // -- any thread
   void set_limits(const Limits& limits);
-  bool is_due();  // the log has grown enough for a compaction, or the disk needs one
+  bool is_due();             // the log has grown enough for a compaction, or the disk needs one
+  void fit_files_to_disk();  // chooses the size of the files from now on (G11)
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
   uint64_t estimate_living() const;         // bytes that a full compaction would copy
   std::string obstacle();                   // why the compaction waits (G7); empty: it does not
@@ -123,6 +125,12 @@ class Compactor {
     uint64_t copies = 0;             // bytes
     std::optional<Outcome> refusal;  // why the compaction does not begin
     uint32_t step_from = 0;          // a serial; 0: it is no step
+  };
+  struct FilesOnDisk {
+    Inventory inventory;
+    // As older_files(), but with `is_shared`. The files before `from` come first, and then the
+    // stream in its order.
+    std::vector<OlderFile> older;
   };
   // How things stood when a compaction last lacked room, or left the disk low.
   struct Setback {
@@ -175,8 +183,11 @@ class Compactor {
   bool has_room_for(uint64_t copies);
   RoomPlan plan_for_room(const Survey& seen, bool reclaims);
   uint64_t bytes_of_marks(size_t files) const;
-  std::vector<OlderFile> files_on_disk(const Survey& seen, const Inventory& files) const;
-  std::optional<RoomPlan> plan_step(const Survey& seen, uint64_t copies_max) const;
+  FilesOnDisk files_on_disk(const Survey& seen) const;
+  RoomPlan plan_within(uint64_t room, const Survey& seen, const FilesOnDisk& files,
+                       bool reclaims) const;
+  std::optional<RoomPlan> plan_step(const Survey& seen, const FilesOnDisk& files,
+                                    uint64_t copies_max) const;
   Outcome reclaim(bool has_freed = false);
   void give_space_back(Outcome outcome);
   void note_shortage(bool was_asked);
@@ -204,7 +215,7 @@ class Compactor {
   int64_t previous_began_ms_ = 0;   // monotonic
   bool is_disk_low_ = false;        // when the compaction began
   uint64_t kept_free_ = 0;          // bytes that it leaves if it uses the reserve
-  uint64_t needed_ = 0;             // the room that it has asked for, in bytes
+  uint64_t needed_ = 0;             // the least room that lets it get on, in bytes
   uint64_t began_entry_bytes_ = 0;  // entry_bytes() when its last walk was about to begin
 
   // any thread

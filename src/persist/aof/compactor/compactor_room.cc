@@ -67,9 +67,17 @@ uint64_t Compactor::bytes_of_marks(size_t files) const {
   return std::min<uint64_t>(files * server_.shards.size(), keys) * kMarksRecordBytes + keys / 2;
 }
 
-// The same as older_files(), but it asks the disk which ones a backup shares. The files before
-// `from` come first, and then the stream in its order.
-std::vector<OlderFile> Compactor::files_on_disk(const Survey& seen, const Inventory& files) const {
+// The ballast counts the same whether it is held or not, so that the size does not waver.
+void Compactor::fit_files_to_disk() {
+  const DiskReading disk = writer_.last_disk_reading();
+  const uint64_t bytes = file_bytes_for(std::max(disk.min_free, 2 * disk.ballast),
+                                        disk.free + disk.held + disk.log_bytes,
+                                        server_.shards.size() * kMarksRecordBytes);
+  stream_.fit_file_bytes(std::min(bytes, LogStream::kFileBytes));
+}
+
+Compactor::FilesOnDisk Compactor::files_on_disk(const Survey& seen) const {
+  Inventory files = writer_.inventory();
   std::vector<OlderFile> older = older_files(seen, files, seen.serial);
   for (OlderFile& file : older) {
     file.is_shared =
@@ -77,27 +85,56 @@ std::vector<OlderFile> Compactor::files_on_disk(const Survey& seen, const Invent
   }
   std::ranges::stable_sort(older, {},
                            [&](const OlderFile& file) { return is_replayed(file, files); });
-  return older;
+  return {std::move(files), std::move(older)};
 }
 
-// Chooses as many files as the room allows. REQUIRES: `seen` is a survey.
+// It also finds out how much room a refused compaction needs. REQUIRES: `seen` is a survey.
 Compactor::RoomPlan Compactor::plan_for_room(const Survey& seen, bool reclaims) {
-  const Inventory files = writer_.inventory();
-  std::vector<OlderFile> older = files_on_disk(seen, files);
+  constexpr uint64_t kPrecisionBytes = 4096;
+  const FilesOnDisk files = files_on_disk(seen);
+  uint64_t too_little = room();
+  RoomPlan plan = plan_within(too_little, seen, files, reclaims);
+  needed_ = room_needed_for(plan.copies);
+  if (plan.refusal != Outcome::kNoRoom) return plan;
+
+  const auto suffices = [&](uint64_t bytes) {
+    return !plan_within(bytes, seen, files, reclaims).refusal;
+  };
+  uint64_t enough = too_little + room_needed_for(plan.copies + files.inventory.bytes());
+  if (!suffices(enough)) {  // a backup holds the garbage, so only space for new writes helps
+    needed_ = too_little + stream_.file_bytes();
+    return plan;
+  }
+  while (enough - too_little > kPrecisionBytes) {
+    const uint64_t middle = too_little + (enough - too_little) / 2;
+    if (suffices(middle)) {
+      enough = middle;
+    } else {
+      too_little = middle;
+    }
+  }
+  needed_ = enough;
+  return plan;
+}
+
+// Chooses as many files as `room` allows, or else a step.
+Compactor::RoomPlan Compactor::plan_within(uint64_t room, const Survey& seen,
+                                           const FilesOnDisk& files, bool reclaims) const {
+  std::vector<OlderFile> older = files.older;
   RoomPlan plan{.copies = seen.unplaced + bytes_of_marks(older.size())};
 
   uint64_t shared_garbage = 0;
   for (const OlderFile& file : older)
     shared_garbage += file.is_shared ? above(file.bytes, file.living + file.changed) : 0;
   std::erase_if(older, [](const OlderFile& file) { return file.is_shared; });
-  const uint64_t garbage = above(files.bytes(), seen.living);
+  const uint64_t garbage = above(files.inventory.bytes(), seen.living);
   const uint64_t tolerated = reclaims ? seen.living / 16 : room_for_garbage(seen.living);
   uint64_t excess = above(garbage, tolerated);
   if (is_disk_low_) {
-    const DiskReading disk = writer_.read_disk();
+    const DiskReading disk = writer_.last_disk_reading();
     excess = std::max(excess, above(2 * disk.reserve(), disk.free));
   }
-  const uint64_t copies_max = above(room(), kOverheadBytes) / 9 * 8;  // as room_needed_for()
+  const uint64_t copies_max = above(room, kOverheadBytes) / 9 * 8;  // as room_needed_for()
   plan.chosen = choose_files(older, excess, stream_.file_bytes(), above(copies_max, plan.copies));
   uint64_t freed = 0;
   for (const OlderFile& file : older) {
@@ -108,22 +145,22 @@ Compactor::RoomPlan Compactor::plan_for_room(const Survey& seen, bool reclaims) 
 
   const uint64_t gain_min = std::max(kGainBytesMin, is_disk_low_ ? 0 : seen.living / 32);
   const bool pays = !reclaims || above(freed, plan.copies) >= gain_min;
-  if (pays && has_room_for(plan.copies)) return plan;
-  needed_ = room_needed_for(pays ? plan.copies : plan.copies + stream_.file_bytes());
+  if (pays && room >= room_needed_for(plan.copies)) return plan;
   const bool has_garbage = garbage > tolerated + kGainBytesMin;
   plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;
   if (garbage <= shared_garbage + tolerated + kGainBytesMin) return plan;
   // Clients that are still served keep half of the room, if that leaves enough for a step.
-  std::optional<RoomPlan> step = is_disk_low_ ? std::nullopt : plan_step(seen, copies_max / 2);
-  if (!step) step = plan_step(seen, copies_max);
+  std::optional<RoomPlan> step =
+      is_disk_low_ ? std::nullopt : plan_step(seen, files, copies_max / 2);
+  if (!step) step = plan_step(seen, files, copies_max);
   return step.value_or(plan);
 }
 
 // G11. Nothing: no step gets any further. REQUIRES: `seen` is a survey.
 std::optional<Compactor::RoomPlan> Compactor::plan_step(const Survey& seen,
+                                                        const FilesOnDisk& files,
                                                         uint64_t copies_max) const {
-  const Inventory files = writer_.inventory();
-  const std::vector<OlderFile> older = files_on_disk(seen, files);
+  const std::vector<OlderFile>& older = files.older;
   uint64_t homeless = seen.unplaced;  // bytes of the values that have no location
   for (const OlderFile& file : older) homeless = above(homeless, file.changed);
   const uint64_t overhead = homeless + bytes_of_marks(older.size());
@@ -134,9 +171,9 @@ std::optional<Compactor::RoomPlan> Compactor::plan_step(const Survey& seen,
 
   const auto first_left =
       std::find_if(older.begin() + static_cast<ptrdiff_t>(step.passed), older.end(),
-                   [&](const OlderFile& file) { return is_replayed(file, files); });
+                   [&](const OlderFile& file) { return is_replayed(file, files.inventory); });
   const uint32_t from =
-      first_left == older.end() ? seen.serial : files.all().at(first_left->name).serial;
+      first_left == older.end() ? seen.serial : files.inventory.all().at(first_left->name).serial;
   return RoomPlan{
       .chosen = std::move(step.chosen), .copies = overhead + step.cost, .step_from = from};
 }
@@ -183,8 +220,9 @@ void Compactor::note_shortage(bool was_asked) {
   const DiskReading disk = writer_.read_disk();
   log::warning("aof",
                "the compaction is given up, since the disk lacks room for it; delete keys, add "
-               "space or lower min-free-disk needed=%llu free=%llu reserve=%llu",
-               static_cast<unsigned long long>(needed_), static_cast<unsigned long long>(disk.free),
+               "space or lower min-free-disk needed=%llu room=%llu free=%llu reserve=%llu",
+               static_cast<unsigned long long>(needed_), static_cast<unsigned long long>(room()),
+               static_cast<unsigned long long>(disk.free),
                static_cast<unsigned long long>(disk.reserve()));
 }
 

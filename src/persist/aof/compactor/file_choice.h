@@ -41,4 +41,9 @@ struct CompactionStep {
 // as much as it copies even without garbage. It stops at the first such file that is too dear.
 CompactionStep choose_step(std::span<const OlderFile> files, uint64_t cost_max);
 
+// The size of files with which a step fits into `reserve`, when the log has filled `disk_bytes`.
+// One file and the marks of all files each get a quarter of it. The marks go first if both cannot,
+// since no compaction works without them. `marks_bytes` are those of one file.
+uint64_t file_bytes_for(uint64_t reserve, uint64_t disk_bytes, uint64_t marks_bytes);
+
 }  // namespace cobnut::aof

@@ -89,5 +89,14 @@ TEST_CASE("step: it copies nothing from a file that a backup shares") {
   CHECK(step.chosen.empty());
 }
 
+TEST_CASE("file size: it follows a small reserve only while the files and their marks are few") {
+  constexpr uint64_t kMb = 1 << 20;
+  CHECK(file_bytes_for(4 * kMb, 100 * kMb, 1024) == kMb);
+  CHECK(file_bytes_for(32 * kMb, 100 * kMb, 1024) == 8 * kMb);
+  CHECK(file_bytes_for(4 * kMb, 4096 * kMb, 1024) == 8 * kMb);
+  CHECK(file_bytes_for(4 * kMb, 100 * kMb, kMb / 20) == 5 * kMb);
+  CHECK(file_bytes_for(0, 0, 1024) == 64 << 10);
+}
+
 }  // namespace
 }  // namespace cobnut::aof

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "keyspace/keyspace.h"
 
@@ -22,6 +23,13 @@ namespace cobnut::aof {
 
 // A collection that takes at most this much memory is copied at once.
 constexpr size_t kWholeValueBytesMax = 256 << 10;
+
+// A value in parts or pieces, as a start has found it.
+struct FragmentedValue {
+  Position position = 0;          // the position of its key
+  std::vector<uint64_t> numbers;  // the numbers of its records in the stream (A1)
+  uint64_t bytes = 0;
+};
 
 // Whether it is a hash, a set or a sorted set that takes more than 256 KB of memory. A packed
 // encoding never goes in parts, because it is copied as one block. O(1).

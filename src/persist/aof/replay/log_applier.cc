@@ -157,8 +157,16 @@ LogLocation LogApplier::count(const CheckedFile& file, Keyspace& home) const {
 }
 
 void LogApplier::give_location(const Item& item) {
-  if (const Found found = item.home->stored(item.record.db, item.key))
-    found.entry->set_location(location_by(item.record, *found.entry, item.location));
+  const Record& record = item.record;
+  const Found found = item.home->stored(record.db, item.key);
+  if (record.kind == Record::Kind::kPart) {
+    // The last part stands for a record of the whole value.
+    const Record whole{.kind = Record::Kind::kValue, .flags = record.flags};
+    const LogLocation location = fragments_.add(record, item.location, *item.home);
+    if (found) found.entry->set_location(location_by(whole, *found.entry, location));
+  } else if (found) {
+    found.entry->set_location(location_by(record, *found.entry, item.location));
+  }
 }
 
 Status LogApplier::apply_batch(const CheckedFile& file) {
@@ -221,6 +229,8 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   }
   if (record.kind == Record::Kind::kPiece) return apply_piece(file, item);
   if (record.kind != Record::Kind::kPart) parts_.note(record);
+  if (fragments_.has_open_copies() && item.home != nullptr && !record.is_fragment())
+    fragments_.follow(record, *item.home);
   if (pieces_.has_open_copies()) note_for_pieces(file, item);
   const int64_t now_ms = item.frame->header.now_ms;
   replay_.set_ignores_expiry((item.frame->header.flags & FrameHeader::kBeforeAllExpiry) != 0);
@@ -321,6 +331,7 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
   const bool may_lack_opening = file.marks == nullptr;  // a step may put `from` within a copy
   auto added = pieces_.add(item.record, home, needs_copies(file), may_lack_opening);
   if (!added.ok()) return judge(file, *item.frame, Error{added.error()});
+  const LogLocation location = fragments_.add(item.record, item.location, home);
   if (*added == nullptr) return Ok{};
   PiecedValue& value = **added;
   {
@@ -330,7 +341,7 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
     }
   }
   Item step = item;
-  step.location = {};  // a location cannot name all pieces (A3)
+  step.location = location;
   step.record.kind = Record::Kind::kValue;
   step.record.value = value.body();
   RETURN_IF_ERROR(apply(file, step));
@@ -339,6 +350,7 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
   FileFrame frame = *item.frame;
   step.frame = &frame;
   step.used_ms = 0;
+  step.location = {};
   return value.take_changes([&](const Record& change, const FrameHeader& header) {
     step.record = change;
     frame.header = header;

@@ -15,6 +15,7 @@
 #include "executor/replay.h"
 #include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
+#include "persist/aof/replay/fragment_tracker.h"
 #include "persist/aof/replay/part_merger.h"
 #include "persist/aof/replay/piece_merger.h"
 #include "persist/aof/replay/sorted_file.h"
@@ -41,6 +42,7 @@ class LogApplier {
 
   uint64_t failures() const { return failures_; }  // records that were skipped
   const SwapHistory& swaps() const { return swaps_; }
+  const std::vector<FragmentedValue>& fragmented() const { return fragments_.complete(); }
   // Records that delete the keys which end() has dropped, because the log has only some of their
   // parts. The log needs them before any other change, or the next start would find those parts.
   const std::string& removals() const { return removals_; }
@@ -65,7 +67,7 @@ class LogApplier {
   void note_swap(const CheckedFile& file, const Record& record);
   void note_use(const Item& item) const;
   LogLocation count(const CheckedFile& file, Keyspace& home) const;
-  static void give_location(const Item& item);
+  void give_location(const Item& item);
   Status apply_other(const Item& item, uint64_t hash_seed);
   bool needs_copies(const CheckedFile& file) const;
   void note_for_pieces(const CheckedFile& file, const Item& item);
@@ -87,6 +89,7 @@ class LogApplier {
   Replay replay_;
   PartMerger parts_;
   PieceMerger pieces_;
+  FragmentTracker fragments_;
   const Options& options_;
   const size_t first_;          // the number of its first shard
   const bool gives_locations_;  // not for DEBUG LOADAOF: its files are counted already

@@ -172,4 +172,13 @@ std::string LogReplay::removals() const {
   return records;
 }
 
+std::vector<FragmentedValue> LogReplay::fragmented() const {
+  std::vector<FragmentedValue> values;
+  for (const std::unique_ptr<Part>& part : parts_) {
+    const std::vector<FragmentedValue>& more = part->applier.fragmented();
+    values.insert(values.end(), more.begin(), more.end());
+  }
+  return values;
+}
+
 }  // namespace cobnut::aof

@@ -17,6 +17,7 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
+#include "persist/aof/compactor/value_parts.h"
 #include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/aof/replay/rendezvous.h"
@@ -45,6 +46,7 @@ class LogReplay {
   const SwapHistory& swaps() const;  // REQUIRES: finish() has returned
   uint64_t failures() const;         // skipped records. REQUIRES: finish() has returned
   std::string removals() const;      // LogApplier::removals(). REQUIRES: the same
+  std::vector<FragmentedValue> fragmented() const;  // REQUIRES: the same
 
  private:
   struct Part;

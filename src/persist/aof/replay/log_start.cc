@@ -107,6 +107,7 @@ LoadedLog begun_after(const LogReader& reader, const LogReplay& replay) {
                   .has_damage = reader.has_damage() || replay.failures() > 0,
                   .checkpoint = std::nullopt,
                   .ends_cleanly = reader.ends_cleanly() && replay.failures() == 0,
+                  .fragmented = replay.fragmented(),
                   .removals = replay.removals()};
   if (replay.failures() == 0 && begun.removals.empty()) begun.checkpoint = reader.checkpoint();
   begun.has_locations = !begun.has_damage;

@@ -5,8 +5,10 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
+#include "persist/aof/compactor/value_parts.h"
 #include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
 #include "server_state/server.h"
@@ -27,7 +29,8 @@ struct LoadedLog {
   bool ends_cleanly = false;  // LogReader::ends_cleanly()
   // The keys know their records, and a compaction may leave these there.
   bool has_locations = false;
-  std::string removals;  // LogApplier::removals()
+  std::vector<FragmentedValue> fragmented;  // a location names only the last record of these
+  std::string removals;                     // LogApplier::removals()
 };
 
 struct LogLoadOptions {

@@ -165,6 +165,12 @@ uint32_t LogStream::end_file(uint32_t least) {
   return serial_ = std::max(serial_, least);
 }
 
+void LogStream::end_file_unless_fits(uint64_t bytes) {
+  const MutexLock guard(mutex_);
+  const uint64_t used = appended_.load() - file_began_;
+  if (used > sizeof(Frame) && used + bytes > file_bytes()) next_serial();
+}
+
 uint32_t LogStream::begin_file() {
   const MutexLock guard(mutex_);
   next_serial();

@@ -155,8 +155,14 @@ class LogStream {
   uint32_t end_file(uint32_t least = 0);
   // The same with an empty frame, so that the log's thread makes that file at once.
   uint32_t begin_file();
-  void set_file_bytes(uint64_t bytes) { file_bytes_max_.store(bytes); }
-  uint64_t file_bytes() const { return file_bytes_max_.load(std::memory_order_relaxed); }
+  void end_file_unless_fits(uint64_t bytes);  // a file without records never ends
+  // A file ends at file_bytes(). A small disk lowers that, and DEBUG LOG-FILE-SIZE overrides both.
+  void fit_file_bytes(uint64_t bytes) { fitted_file_bytes_.store(bytes); }
+  void set_file_bytes(uint64_t bytes) { forced_file_bytes_.store(bytes); }
+  uint64_t file_bytes() const {
+    return forced_file_bytes_or(fitted_file_bytes_.load(std::memory_order_relaxed));
+  }
+  uint64_t usual_file_bytes() const { return forced_file_bytes_or(kFileBytes); }  // on any disk
   // Call it before the first record that needs this format. A new file then begins.
   void need_format(uint16_t format);
   uint16_t format() const { return format_.load(); }
@@ -205,6 +211,10 @@ class LogStream {
   // A few short frames between two long ones must not take a whole block each time.
   static constexpr size_t kShortBlockBytes = 64 << 10;
 
+  uint64_t forced_file_bytes_or(uint64_t bytes) const {
+    const uint64_t forced = forced_file_bytes_.load(std::memory_order_relaxed);
+    return forced != 0 ? forced : bytes;
+  }
   static Block new_block(size_t capacity);
   uint64_t append_block(Block block, uint32_t flags, uint32_t* serial);
   uint64_t append_small(Bytes records, int64_t now_ms, uint32_t flags, uint32_t note) NEEDS(mutex_);
@@ -228,8 +238,9 @@ class LogStream {
   std::vector<Block> spares_ GUARDED_BY(mutex_);
   uint32_t serial_ GUARDED_BY(mutex_) = 0;
   uint64_t file_began_ GUARDED_BY(mutex_) = 0;  // position
-  std::atomic<uint64_t> file_bytes_max_{kFileBytes};
-  std::atomic<uint64_t> released_{0};  // by all readers: position
+  std::atomic<uint64_t> fitted_file_bytes_{kFileBytes};
+  std::atomic<uint64_t> forced_file_bytes_{0};  // 0: none
+  std::atomic<uint64_t> released_{0};           // by all readers: position
   std::atomic<uint16_t> format_{1};
   std::atomic<uint64_t> pause_after_{UINT64_MAX};  // the least position at which a reader is behind
   // Changes under the mutex while all shards are held. So either of the two is enough to read it.

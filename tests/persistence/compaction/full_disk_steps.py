@@ -1,0 +1,121 @@
+"""Steps on a full disk, with the size of files that the server chooses itself."""
+from __future__ import annotations
+
+import itertools
+import re
+
+from tests.harness import until
+from tests.harness.fixtures.log import LogFixture, LogNode
+from tests.harness.fixtures.maps import log_format
+from tests.harness.marks import needs, unsanitized
+from tests.harness.needs import DIRECT_IO
+from tests.harness.small_disk import SmallDisk
+
+from .full_disks import (JOB_RESERVE, JOBS_PER_SCRIPT, MB, RESERVE, TWO_FIELDS, VALUE, as_string, await_writes,
+                         change_jobs, check_deleting_jobs, check_restart, on_small_disk, run_all, status, write,
+                         write_until_refused)
+from .steps import all_cold
+
+
+def with_own_files(fixture: LogFixture, size: int, *flags: object,
+                   node: LogNode | None = None) -> tuple[LogNode, SmallDisk]:
+    return on_small_disk(fixture, size, *flags, node=node, file_bytes=0)
+
+
+def check_deleting_a_third(node: LogNode) -> None:
+    jobs = change_jobs(node, TWO_FIELDS, itertools.count(0, JOBS_PER_SCRIPT))
+    check_deleting_jobs(node, range(0, jobs, 3))
+    node.kill()  # a compaction would delete files while they are read
+    assert log_format(node) == 8, "no step was needed"
+
+
+def test_even_deletions_without_reserve(fixture: LogFixture) -> None:
+    """with min-free-disk 0, deleting every third string brings writes back"""
+    node, _ = with_own_files(fixture, 36 * MB, "--min-free-disk", 0)
+    count = write_until_refused(node, as_string)
+    run_all(node, [("DEL", f"key:{number}") for number in range(0, count, 3)])
+    await_writes(node)
+    check_restart(node)
+
+
+def test_steps_without_reserve(fixture: LogFixture) -> None:
+    """the same for hashes that were each written twice"""
+    check_deleting_a_third(with_own_files(fixture, 20 * MB, "--min-free-disk", 0)[0])
+
+
+@unsanitized
+def test_steps_with_64_threads(fixture: LogFixture) -> None:
+    """the same with a small reserve and 2,048 shards, each of which has its own marks"""
+    node = fixture.spare()
+    node.layouts = [(64, 2048)]
+    check_deleting_a_third(with_own_files(fixture, 22 * MB, "--min-free-disk", JOB_RESERVE, node=node)[0])
+
+
+@needs(DIRECT_IO)
+def test_steps_free_cold_values(fixture: LogFixture) -> None:
+    """the same for hashes that are in the tier"""
+    node, _ = with_own_files(fixture, 12 * MB, *all_cold(fixture))
+    check_deleting_a_third(node)
+    node.restart(node.kill).close()
+    assert int(node.info("tier")["tier_cold_keys"]) > node.ask("DBSIZE") // 2
+
+
+def test_small_files_keep_the_format(fixture: LogFixture) -> None:
+    """a small disk gets small files but no pieces, and large files return when it grows"""
+    node, disk = with_own_files(fixture, 32 * MB, "--min-free-disk", 0)
+    write(node, lambda number: ("RPUSH", "queue", VALUE), 4 * MB)
+    assert max(path.stat().st_size for path in node.generations().stream) < 2 * MB
+    node.compact()
+    assert status(node) == "ok"
+    assert log_format(node) < 8
+    disk.resize(8192 * MB)
+
+    def has_large_file() -> bool:
+        node.order("FLUSHALL")
+        node.compact()
+        write(node, as_string, 3 * MB)
+        return node.generations().stream[-1].stat().st_size > 2 * MB
+
+    until("the files are large", has_large_file)
+
+
+def test_deletions_of_large_hashes(fixture: LogFixture) -> None:
+    """hashes in parts fill the disk, and after a restart deleting every third one brings writes back"""
+    node, disk = with_own_files(fixture, 64 * MB)
+    hashes = 18
+    fields = [word for field in range(1100) for word in (field, VALUE[:1000])]  # a little more than a file
+    for number in range(hashes):
+        node.ask("HSET", f"hash:{number}", *fields)
+    node.compact()
+    assert status(node) == "ok"
+    disk.fill(leaving=RESERVE + MB)
+    write_until_refused(node, as_string)
+    check_restart(node)
+    run_all(node, [("DEL", f"hash:{number}") for number in range(1, hashes, 3)])
+    await_writes(node)
+    node.verify()
+    check_restart(node)
+
+
+def test_warning_states_least_room(fixture: LogFixture) -> None:
+    """a compaction that is given up names the room of one step: that much suffices, and a little less does not"""
+    size, margin = 48 * MB, 128 << 10
+    node, disk = on_small_disk(fixture, size, "--auto-aof-rewrite-percentage", 0, file_bytes=4 * MB)
+    jobs = change_jobs(node, TWO_FIELDS, range(0, 15_000, JOBS_PER_SCRIPT))
+    run_all(node, [("DEL", *(f"job:{n}" for n in range(first, first + 300, 3))) for first in range(0, jobs, 300)])
+    node.verify()  # all changes are in the files afterwards
+    disk.fill(leaving=RESERVE + MB)
+
+    def compact() -> str:
+        node.begin_compaction()
+        node.await_compacted()
+        return status(node)
+
+    assert compact() == "err"
+    needed, room = map(int, re.findall(r"needed=(\d+) room=(\d+)", node.log())[0])
+    assert needed < 4 * MB
+    disk.resize(size + needed - room - margin)
+    assert compact() == "err"
+    disk.resize(size + needed - room + margin)
+    assert compact() == "ok"
+    check_restart(node)
