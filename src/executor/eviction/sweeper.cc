@@ -126,8 +126,8 @@ Sweeper::Sampled Sweeper::sample_shards(uint64_t keys, uint64_t keys_in_rings, u
 }
 
 // If shards are busy, the epoch is shorter by their share. But a backlog would then empty the free
-// shards, epoch after epoch. So its epoch lasts until all shards are swept, and the free shards give
-// a whole sample for it. False: no key was found.
+// shards, epoch after epoch. So its epoch lasts until all shards are swept, and the free shards
+// give a whole sample for it. False: no key was found.
 bool Sweeper::survey(uint64_t widening) {
   constexpr uint64_t kRanksLeast = 8;
   uint64_t keys = 0, keys_in_rings = 0;

@@ -100,10 +100,25 @@ def test_steps_between_swaps(fixture: LogFixture) -> None:
     for number in range(6):
         before = first_replayed(twins.node)
         small_step(twins.node)
-        assert first_replayed(twins.node) > before
+        assert int(first_replayed(twins.node).split(".")[0]) > int(before.split(".")[0])
         twins.check_copy(spare, files_in(twins.node.data_log))
         if number == 2:
             twins.restart(twins.node.kill)
+
+
+def test_step_after_replayed_rename(fixture: LogFixture) -> None:
+    """a step keeps a large value that was renamed over another one before a restart"""
+    for command, *field in (["SET"], ["HSET", "field"]):
+        twins = Twins(fixture, fixture.logged())
+        twins.send([("HSET", f"job:{number}", "a", "v" * 100) for number in range(100)])
+        for key in "source", "target":
+            twins.send([(command, key, *field, key * 5000)])
+        for _ in range(2):
+            twins.node.compact_generations()
+        twins.send([("HSET", "job:0", "b", 1), ("RENAME", "source", "target")])
+        twins.restart(twins.node.kill)
+        small_step(twins.node)
+        twins.restart(twins.node.kill)
 
 
 def test_steps_end_between_pieces(fixture: LogFixture) -> None:

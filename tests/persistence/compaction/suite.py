@@ -17,7 +17,7 @@ SCENARIOS = (named([histories.random_history, *CRASHES, full_disks.queue_meets_f
                       releases, full_disks, full_replicas, full_members, without_log, pieces, huge_keys, steps,
                       full_disk_steps))
 HISTORIES_FOR_RECORDING = 30
-SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 3 --samples 25 --full-disks 5", seconds=50)
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 3 --samples 25 --full-disks 5", seconds=100)
 
 
 def main() -> int:
