@@ -111,7 +111,20 @@ class Compactor::Pace {
     checks_at_bytes_ = copied() + kCheckEveryBytes;
     const uint64_t rest = *planned_ - std::min(*planned_, copied());
     const uint64_t margin = std::min(std::max(copied(), *planned_) / 16, kMarginBytesMax);
+    if (compactor_.room() > rest + margin) return;
+    // A large frame takes space while it is written, and counts as waiting until its last byte.
+    await_appended_frames();
     is_out_of_room_ |= compactor_.room() <= rest + margin;
+  }
+
+  // Waits until the frames so far are written, unless the disk is full or has failed.
+  void await_appended_frames() const {
+    const uint64_t end = compactor_.stream_.appended();
+    while (goes_on() && compactor_.server_.aof.write_ok.load()) {
+      const uint64_t later = compactor_.stream_.appended() - end;
+      if (compactor_.writer_.waiting() <= later) return;
+      std::this_thread::sleep_for(kPollInterval);
+    }
   }
 
   bool is_ahead() {
