@@ -70,13 +70,16 @@ Result<size_t> IncomingSnapshot::add(Bytes bytes) {
 
 Status IncomingSnapshot::write(Bytes bytes) {
   const auto size = static_cast<uint64_t>(received_);
-  const bool fits_memory = size + bytes.size() <= moved_bytes_max_;
-  if (has_moved_ && !fits_memory) return Error{"its snapshot is too large for the disk"};
+  const bool fits_memory =
+      std::max(size + bytes.size(), static_cast<uint64_t>(size_)) <= moved_bytes_max_;
+  const bool has_moved = !disk_error_.empty();
+  if (has_moved && !fits_memory) return Error{disk_error_};
   const Status room = reserve_.admit(file_.get(), size, bytes.size());
   if (room.ok() && write_all(file_.get(), bytes)) return Ok{};
   const std::string why = room.ok() ? strerror(errno) : room.error();
-  if (fits_memory && !has_moved_ && move_to_memory() && write_all(file_.get(), bytes)) return Ok{};
-  return Error{"cannot write its snapshot to a file: " + why};
+  disk_error_ = "cannot write its snapshot to a file: " + why;
+  if (fits_memory && !has_moved && move_to_memory() && write_all(file_.get(), bytes)) return Ok{};
+  return Error{disk_error_};
 }
 
 bool IncomingSnapshot::move_to_memory() {
@@ -88,7 +91,6 @@ bool IncomingSnapshot::move_to_memory() {
   }
   file_ = std::move(memory);
   reserve_ = {};
-  has_moved_ = true;
   log::info("replication",
             "the disk lacks room for the master's snapshot, so it is kept in memory");
   return true;

@@ -51,9 +51,9 @@ class IncomingSnapshot {
   int64_t received_ = 0;
   uint64_t bytes_max_ = UINT64_MAX;
   uint64_t moved_bytes_max_ = 0;
-  bool has_moved_ = false;
-  std::string mark_;  // the end marker, or empty if the size was announced
-  std::string end_;   // the last bytes received, to be compared with `mark_`
+  std::string disk_error_;  // why the snapshot has moved to memory, or empty if it has not
+  std::string mark_;        // the end marker, or empty if the size was announced
+  std::string end_;         // the last bytes received, to be compared with `mark_`
 };
 
 }  // namespace cobnut::replication

@@ -56,16 +56,20 @@ bool LogRoom::is_short() const {
   return is_log_large() && aof_.write_ok.load() && !aof_.log->refusal(DiskUse::kChange).empty();
 }
 
-// The writer asks for an eighth more than the keys. Another eighth lets them grow during the sync.
-bool LogRoom::fits(uint64_t bytes) const {
+uint64_t LogRoom::room_for_new_log() const {
   // The changes that wait for a full disk would take the room of the first file.
-  if (!aof_.write_ok.load() && aof_.log->is_whole()) return false;
+  if (!aof_.write_ok.load() && aof_.log->is_whole()) return 0;
   const std::string path = options_.dir + "/log";
   const Descriptor directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   const uint64_t free = free_disk_of(directory.get());
-  if (free == UINT64_MAX || free < kFirstFileBytes) return false;
-  uint64_t room = free + bytes_freed_by_deleting(path);
-  room -= std::min(room, options_.min_free_disk);
+  if (free == UINT64_MAX || free < kFirstFileBytes) return 0;
+  const uint64_t room = free + bytes_freed_by_deleting(path);
+  return room - std::min(room, options_.min_free_disk);
+}
+
+// The writer asks for an eighth more than the keys. Another eighth lets them grow during the sync.
+bool LogRoom::fits(uint64_t bytes) const {
+  const uint64_t room = room_for_new_log();
   return room > kTwoBallastsBytes && bytes <= (room - kTwoBallastsBytes) / 5 * 4;
 }
 

@@ -37,6 +37,9 @@ class LogRoom {
   bool is_log_large() const;
   // Returns whether the AOF has filled the disk so far that changes must wait.
   bool is_short() const;
+  // Returns the bytes above min-free-disk that are free if the AOF is deleted, or 0 if no new AOF
+  // can begin. It waits for the disk.
+  uint64_t room_for_new_log() const;
   // Returns whether keys of this size fit if the AOF is deleted. It waits for the disk.
   bool fits(uint64_t bytes) const;
 

@@ -269,9 +269,15 @@ void MasterLink::begin_snapshot(const std::string& line) {
   if (line.starts_with('-')) return fail("it can't send its snapshot: " + line);
   snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
   const uint64_t memory_max = available_memory() / kSnapshotShare;
-  // The old AOF may fill the disk, and can only go when this snapshot has replaced its keys (W11).
-  if (home_.aof().on.load() && (home_.backup_hooks() == nullptr || keys_fit_ == true))
-    snapshot_->allow_memory(std::min(memory_max, home_.aof().bytes.load()));
+  // A disk that can hold the keys may still lack room for their snapshot. Its file needs a larger
+  // reserve, and the old AOF can only go when the snapshot has replaced its keys (W11). A replica
+  // with a bus gives up a large AOF only for keys that are known to fit (W12).
+  const bool may_replace_log =
+      home_.backup_hooks() == nullptr || keys_fit_.value_or(!room_.is_log_large());
+  if (home_.aof().on.load() && may_replace_log) {
+    const uint64_t log_bytes_max = std::max(home_.aof().bytes.load(), room_.room_for_new_log());
+    snapshot_->allow_memory(std::min(memory_max, log_bytes_max));
+  }
   const Status begun = snapshot_->begin(line, options_.dir, memory_max);
   if (!begun.ok()) return fail(begun.error());
   heard_sync_ms_ = monotonic_clock_ms();

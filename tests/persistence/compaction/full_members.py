@@ -158,6 +158,20 @@ def test_cluster_replica_dies_between_logs(fixture: LogFixture) -> None:
     check_takeover(master, replica)
 
 
+def test_empty_cluster_replica_gets_keys(fixture: LogFixture) -> None:
+    """a replica with an empty AOF gets keys that fit into an AOF, though their snapshot's file would not"""
+    master = fixture.unlogged("--cluster-enabled", "yes", "--rdbcompression", "no")
+    master.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
+    until("the master serves", master.is_ready)
+    send(master, map(as_string, range(3 * KEPT)))
+    replica, _ = on_small_disk(fixture, DISK_BYTES, *IN_CLUSTER)
+    master.order("CLUSTER", "MEET", HOST, replica.port)
+    until("the replica follows", lambda: replica.ask("CLUSTER", "REPLICATE", master.id) == b"OK")
+    await_stored(master, replica)
+    assert "so it is kept in memory" in replica.log()
+    check_takeover(master, replica)
+
+
 def test_equal_disks_need_no_sync(fixture: LogFixture) -> None:
     """a master with an equal disk refuses writes first, and its deletions free both disks"""
     master, _ = on_small_disk(fixture, DISK_BYTES, *IN_CLUSTER)
