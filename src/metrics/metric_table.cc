@@ -345,7 +345,7 @@ const Metric kMetricTable[] = {
     {"Persistence", "aof_rewrite_in_progress", kGauge, flag<&Stats::log_compaction_runs>,
      "1 during a rewrite or compaction of the AOF"},
     {"Persistence", "aof_rewrite_scheduled", kGauge, flag<&Stats::log_compaction_scheduled>,
-     "1 if a rewrite is about to begin"},
+     "1 if a rewrite is about to begin, or an incomplete AOF waits for one"},
     {"Persistence", "aof_last_rewrite_time_sec", kGauge, field<&Stats::log_compaction_took_s>,
      "duration of the last rewrite or compaction; -1: there was none"},
     {"Persistence", "aof_current_rewrite_time_sec", kGauge, field<&Stats::log_compaction_takes_s>,

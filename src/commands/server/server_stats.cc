@@ -112,10 +112,13 @@ void gather_log(const AppendOnlyLogState& aof, ServerStats& stats) {
   stats.log_kept_files = aof.kept_files.load();
   stats.log_files = aof.files.load();
   stats.log_slow_syncs = aof.slow_syncs.load();
+  const bool needs_rewrite = stats.log_on && !aof.log->is_whole();  // first, so no end is missed
   // A compaction that is about to begin counts: clients wait for the end of what they have asked
   // for.
   stats.log_compaction_scheduled = aof.compaction_scheduled.load();
   stats.log_compaction_runs = stats.log_compaction_scheduled || aof.compaction_runs.load();
+  // As in Valkey, the rewrite that a new AOF needs is scheduled again after each failure.
+  stats.log_compaction_scheduled |= needs_rewrite && !stats.log_compaction_runs;
   stats.log_compaction_ok = aof.compaction_ok.load();
   stats.log_compactions = aof.compactions.load();
   stats.log_compaction_took_s = aof.compaction_took_s.load();

@@ -461,10 +461,10 @@ Status AofManager::change_directory(const Options& options) {
   Status begun = begin_beside_data(after);
   compactor_.begin();  // also after an error, which has ended the one that ran
   if (!begun.ok()) return config_set_failed("dir", begun.error());
-  log::info(
-      "aof",
-      "the AOF continues in %s; when INFO shows aof_rewrite_in_progress:0, %s is no longer needed",
-      after.c_str(), before.c_str());
+  log::info("aof",
+            "the AOF continues in %s; when INFO shows aof_rewrite_in_progress:0 and "
+            "aof_rewrite_scheduled:0, %s is no longer needed",
+            after.c_str(), before.c_str());
   return Ok{};
 }
 

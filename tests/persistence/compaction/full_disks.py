@@ -165,6 +165,25 @@ def test_new_log_lacks_room(fixture: LogFixture) -> None:
     check_restart(node)
 
 
+def test_new_log_stays_scheduled(fixture: LogFixture) -> None:
+    """INFO shows a scheduled rewrite until an AOF that is turned on without room has all keys"""
+    node, disk = on_small_disk(fixture, 16 * MB, "--appendonly", "no")
+    write(node, as_string, 14 * MB)
+    node.order("CONFIG", "SET", "appendonly", "yes")
+
+    def is_between_attempts() -> bool:
+        info = node.info("persistence")
+        assert "1" in (info["aof_rewrite_in_progress"], info["aof_rewrite_scheduled"])
+        return info["aof_rewrite_in_progress"] == "0"
+
+    until("the rewrite has failed", is_between_attempts)
+    disk.resize(50 * MB)
+    node.ask("BGREWRITEAOF")
+    node.await_compacted()
+    node.flags += ["--appendonly", "yes"]
+    check_restart(node)
+
+
 def test_automatic_compaction_lacks_room(fixture: LogFixture) -> None:
     """a compaction that would copy a queue into the reserve fails, and a later one works"""
     node, disk = on_small_disk(fixture, 25 * MB)
