@@ -81,6 +81,21 @@ def test_replica_recovers(fixture: LogFixture) -> None:
     assert syncs_of(master) == (1, 2)
 
 
+def test_large_queue_resumes_at_once(fixture: LogFixture) -> None:
+    """the first rewrite after a suspension succeeds, though its one frame takes most of the room"""
+    master, replica, disk = pair(fixture)
+    disk.resize(2 * DISK_BYTES)
+    replica.set_file_bytes(8 * MB)  # a value of less than two files goes into one frame
+    write(master, as_element, 2 * DISK_BYTES)
+    await_sync(master, replica)
+    until("the AOF is suspended", lambda: is_suspended(replica))
+    until("its rewrite waits", lambda: "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:1" in
+          replica.text("INFO", "persistence"))
+    master.order("LTRIM", "queue", -COUNT, -1)
+    await_whole(master, replica)
+    assert replica.log().count("the AOF is no longer suspended") == 1
+
+
 def test_suspended_replica_restarts(fixture: LogFixture) -> None:
     """a replica that is killed with a suspended AOF continues from the checkpoint of its files"""
     master, replica, disk = pair(fixture)
@@ -129,6 +144,17 @@ def test_full_sync_replaces_full_log(fixture: LogFixture) -> None:
     assert syncs_of(master) == (2, 0)
     restart_alone(replica)
     assert digest(replica) == digest(master)
+
+
+def test_empty_replica_gets_keys_that_fit(fixture: LogFixture) -> None:
+    """a replica with an empty AOF gets keys that fit into an AOF, though their snapshot's file would not"""
+    master = fixture.unlogged("--rdbcompression", "no")
+    write(master, as_string, 5 * MB)
+    replica, _ = on_small_disk(fixture, DISK_BYTES, "--appendfsync", "always")
+    replica.order("REPLICAOF", HOST, master.port)
+    await_whole(master, replica)
+    assert "so it is kept in memory" in replica.log()
+    assert syncs_of(master) == (1, 0)
 
 
 def test_promotion_with_suspended_log(fixture: LogFixture) -> None:
