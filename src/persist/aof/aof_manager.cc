@@ -374,6 +374,7 @@ void AofManager::watch_suspension() {
 // such a map waits for the disk, so this waits instead. REQUIRES: all shards are held.
 void AofManager::forget_unlogged_keys(const MapTable& maps) {
   feed_.write_for_log(clear_records(maps), kSecondFormat);
+  compactor_.walk().spoil_partial_copy();  // These records may delete its first parts.
   if (const Status settled = settle(); !settled.ok()) {
     log::warning("aof", "the AOF may still hold keys of a map without persistence: %s",
                  settled.error().c_str());

@@ -429,13 +429,18 @@ void CompactionWalk::copy_part() {
   partial_copy_.reset();
 }
 
-// The key loses its location, since that names only one of the parts (A3).
-void CompactionWalk::drop_partial_copy() {
-  const std::optional<PartialCopy> cut = std::exchange(partial_copy_, std::nullopt);
-  if (!cut) return;
+// The key loses its location, so copy_part() treats it like the target of a rename.
+void CompactionWalk::spoil_partial_copy() {
+  if (!partial_copy_) return;
+  const auto& [db, key] = partial_copy_->name;
   const IgnoreExpiry still(home());
-  const Found found = home().peek(cut->name.first, Key(Bytes(cut->name.second)));
-  if (found) found.entry->set_location({});
+  if (const Found found = home().peek(db, Key(Bytes(key)))) found.entry->set_location({});
+}
+
+// The key's location names only one of the parts (A3).
+void CompactionWalk::drop_partial_copy() {
+  spoil_partial_copy();
+  partial_copy_.reset();
 }
 
 // ---- frozen values (K7)

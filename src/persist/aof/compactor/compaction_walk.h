@@ -98,6 +98,7 @@ class CompactionWalk {
   void note_moved_in(int db, const Key& key);
   void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
   void note_changes(const Effects& effects);    // K7
+  void spoil_partial_copy();                    // the value is copied again from its first part
   void drop_partial_copy();                     // a walk that is aborted must call it (K5)
   void drop_frozen_copy();                      // a walk that is aborted must call it
 
