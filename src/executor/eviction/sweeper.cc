@@ -159,10 +159,11 @@ bool Sweeper::survey(uint64_t widening) {
   const bool has_bar = ranks.size() >= std::min(found.asked, kRanksLeast);
   const uint64_t victims =
       std::clamp<uint64_t>(keys_at_bar(domain_, keys_in_free) / 2, 1, keys / 32 + 16);
+  const bool lasts = awaits_busy && has_bar && widening == 0;  // A wide bar lets warm keys go.
   sweep_.begin_epoch({.bar = has_bar ? bar_in(ranks, at_bar, keys) : Bar::kNone,
                       .ranking = found.sample.bar.ranking,
                       .keys = keys,
-                      .victims = awaits_busy ? keys : victims,
+                      .victims = lasts ? keys : victims,
                       .shards = count});
   return !ranks.empty() || keys_in_free < keys;
 }
