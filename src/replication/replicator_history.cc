@@ -129,6 +129,8 @@ std::optional<ReplicationCheckpoint> Replicator::checkpoint() {
   sender_.read_changes();
   ReplicationCheckpoint now = sender_.checkpoint();
   if (now != checkpointed_ && feed_.checkpoint(now, sender_.position())) checkpointed_ = now;
+  sender_.read_changes();  // That record wakes nobody, and INFO would wait for it.
+  publish_offset();
   return now;
 }
 
