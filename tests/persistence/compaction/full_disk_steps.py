@@ -55,9 +55,18 @@ def test_steps_with_64_threads(fixture: LogFixture) -> None:
 def test_steps_free_cold_values(fixture: LogFixture) -> None:
     """the same for hashes that are in the tier"""
     node, _ = with_own_files(fixture, 12 * MB, *all_cold(fixture))
-    check_deleting_a_third(node)
-    node.restart(node.kill).close()
-    assert int(node.info("tier")["tier_cold_keys"]) > node.ask("DBSIZE") // 2
+    jobs = change_jobs(node, TWO_FIELDS, itertools.count(0, JOBS_PER_SCRIPT))
+    numbers = itertools.cycle(range(jobs))
+
+    def are_mostly_cold() -> bool:
+        """A command demotes its key only while the tier has a free write buffer."""
+        run_all(node, [("HLEN", f"job:{number}") for number in itertools.islice(numbers, 100)])
+        return int(node.info("tier")["tier_cold_keys"]) > jobs // 2
+
+    until("most hashes are cold", are_mostly_cold)
+    check_deleting_jobs(node, range(0, jobs, 3))
+    node.kill()
+    assert log_format(node) == 8, "no step was needed"
 
 
 def test_small_files_keep_the_format(fixture: LogFixture) -> None:
