@@ -75,7 +75,8 @@ def cluster_pair(fixture: LogFixture, *flags: object,
     master = master or fixture.unlogged("--cluster-enabled", "yes", "--rdbcompression", "no", *flags)
     master.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
     master.order("CLUSTER", "MEET", HOST, replica.port)
-    until("the replica follows", lambda: replica.ask("CLUSTER", "REPLICATE", master.id) == b"OK")
+    master_id = master.id
+    until("the replica follows", lambda: replica.ask("CLUSTER", "REPLICATE", master_id) == b"OK")
     until("the master serves", master.is_ready)
     await_stored(master, replica)
     return master, replica, disk
