@@ -19,6 +19,7 @@ Status DiskReserve::admit(int file, uint64_t size, uint64_t more) const {
   const uint64_t free = free_disk_of(file);
   const uint64_t spare = free - std::min(free, min_free_bytes);
   if (spare >= more + std::min(grown, min_free_bytes)) return Ok{};
+  if (has_refused != nullptr) has_refused->store(true);
   return Error{"the disk has only " + std::to_string(free >> 20) +
                " MiB free, and the data log needs its reserve (min-free-disk)"};
 }

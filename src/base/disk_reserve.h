@@ -4,6 +4,7 @@
 // A file below 1 MiB is always allowed. Any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 
 #include "base/result.h"
@@ -13,7 +14,8 @@ namespace cobnut {
 uint64_t free_disk_of(int file);  // bytes; UINT64_MAX: unknown
 
 struct DiskReserve {
-  uint64_t min_free_bytes = 0;  // 0: files may fill the disk
+  uint64_t min_free_bytes = 0;               // 0: files may fill the disk
+  std::atomic<bool>* has_refused = nullptr;  // If there is such a flag, each refusal sets it.
 
   // Whether the file may grow from `size` by `more` bytes. It asks the disk once for each MiB.
   Status admit(int file, uint64_t size, uint64_t more) const;

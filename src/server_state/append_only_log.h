@@ -44,6 +44,8 @@ class AppendOnlyLog {
   virtual bool is_whole() const = 0;
   // Why such a write may not run now: an error reply. Empty: it may.
   virtual std::string refusal(DiskUse use) const = 0;
+  // Bytes that may follow appended() before they take the room of deletions.
+  virtual uint64_t room_for_changes() const = 0;
 
   // BACKUP: a copy of all that the log holds now, in the directory backups/NAME of `dir`. `done` is
   // called once, on another thread, when the copy is on disk or has failed.
@@ -118,6 +120,8 @@ struct AppendOnlyLogState {
   std::atomic<uint64_t> compactions{0};        // only successful ones
   std::atomic<int64_t> compaction_began_s{0};  // Unix time
   std::atomic<int64_t> compaction_took_s{-1};  // the last one; -1: there was none
+  // The reserve of the disk has stopped a snapshot. The compactor resets this (G12).
+  mutable std::atomic<bool> snapshot_lacked_room{false};
 };
 
 }  // namespace cobnut

@@ -44,6 +44,9 @@ class Sums {
     uint64_t keys = 0;
     // A compressed or cold value counts with its plain size, and a hash with its field names.
     uint64_t bytes = 0;
+
+    // An estimate. The record of a key is about 8 bytes longer than its entry.
+    uint64_t bytes_in_new_log() const { return bytes + keys * 8; }
   };
 
   explicit Sums(const ShardMap& shards);

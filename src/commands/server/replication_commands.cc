@@ -156,9 +156,8 @@ void replconf_node_id(Context& cx) {
 // A replica with a full disk asks whether the keys would fit there
 // (replication/replica/log_room.h).
 void replconf_log_bytes(Context& cx) {
-  constexpr uint64_t kRecordBeyondEntry = 8;  // bytes, as the replica's compactor will estimate
   const Sums::Logged logged = cx.server.sums.logged(*cx.server.maps.table());
-  cx.reply.integer(static_cast<int64_t>(logged.bytes + logged.keys * kRecordBeyondEntry));
+  cx.reply.integer(static_cast<int64_t>(logged.bytes_in_new_log()));
 }
 
 // A replica that is connected has a link of its own (replication/master/replica_link.h). So from a

@@ -333,6 +333,11 @@ std::string AofManager::refusal(DiskUse use) const {
   return server_.aof.on.load() ? writer_.refusal(use) : std::string();
 }
 
+uint64_t AofManager::room_for_changes() const {
+  const uint64_t until = writer_.changes_until();
+  return until - std::min(until, appended());
+}
+
 // ---- compactions
 
 bool AofManager::begin_compaction() {

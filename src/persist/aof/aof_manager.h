@@ -61,6 +61,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   void set_file_bytes(uint64_t bytes) override { feed_.stream().set_file_bytes(bytes); }
   bool is_whole() const override { return writer_.is_whole(); }
   std::string refusal(DiskUse use) const override;
+  uint64_t room_for_changes() const override;
   void back_up(const std::string& name, Done done) override {
     writer_.back_up(name, std::move(done));
   }

@@ -211,7 +211,7 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
   RETURN_IF_ERROR(file);
   // At a shutdown the log is complete, and needs no more room.
   if (server.lifecycle.phase() != Phase::kLastSave)
-    (*file)->keep_free(log_reserve(server.options.current()));
+    (*file)->keep_free(snapshot_reserve(server.options.current(), server.aof));
   const bool includes_expired = origin.is_whole();
   write_origin(**file, origin);
   SideDataCopy(server.side_data, server.shards.size()).save(**file);

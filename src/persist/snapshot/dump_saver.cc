@@ -181,7 +181,7 @@ Saver::Begun DumpSaver::begin(bool schedule) {
   path_ = dump_path(server_.options.current());
   form_ = dump_form(server_.options.current());
   origin_ = origin_now(server_);
-  reserve_ = log_reserve(server_.options.current());
+  reserve_ = snapshot_reserve(server_.options.current(), server_.aof);
   changes_before_ = changes();
   saving.began_s.store(now_s());
   cancelled_.store(false);
@@ -297,7 +297,7 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
   rdb::FileForm form = dump_form(options);
   form.deadlines = order.deadlines;
   form.header = order.header;
-  reserve_ = log_reserve(options);
+  reserve_ = snapshot_reserve(options, server_.aof);
   auto snapshot = std::make_shared<SyncSnapshot>(order.on_change);
   Result<Thread> started = start_thread(
       "snapshot",

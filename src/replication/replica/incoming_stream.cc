@@ -18,9 +18,6 @@ bool names_successor(std::span<const Bytes> argv) {
 
 void IncomingStream::begin(int64_t offset) {
   bytes_.clear();
-  problem_.clear();
-  asked_at_ = -1;
-  successor_.clear();
   begin_ = offset;
   read_anew();
 }
@@ -31,6 +28,9 @@ void IncomingStream::read_anew() {
   parser_.reset();
   parsed_ = whole_ = {};
   in_transaction_ = false;
+  asked_at_ = -1;
+  successor_.clear();
+  problem_.clear();
 }
 
 void IncomingStream::add(Bytes bytes) {
@@ -39,9 +39,10 @@ void IncomingStream::add(Bytes bytes) {
 }
 
 // Stops after a REPLCONF GETACK, which must be answered before later requests are applied.
-void IncomingStream::parse() {
+void IncomingStream::parse(size_t enough_bytes) {
   const ParserLimits limits{.bulk_bytes_max = UINT32_MAX};  // the master has accepted these sizes
-  while (problem_.empty() && asked_at_ < 0 && parsed_.bytes < bytes_.size()) {
+  while (problem_.empty() && asked_at_ < 0 && parsed_.bytes < bytes_.size() &&
+         whole_.bytes < enough_bytes) {
     const Bytes rest = Bytes(bytes_).substr(parsed_.bytes);
     const RequestParser::Outcome outcome = parser_.next(rest, limits, arena_);
     if (outcome == RequestParser::Outcome::kIncomplete) return;
@@ -80,8 +81,12 @@ bool IncomingStream::note(std::span<const Bytes> argv) {
   return true;
 }
 
-std::optional<StreamPart> IncomingStream::take() {
+std::optional<StreamPart> IncomingStream::take(size_t enough_bytes) {
   if (whole_.bytes == 0) return std::nullopt;
+  if (whole_.bytes > enough_bytes) {
+    read_anew();
+    parse(enough_bytes);
+  }
   StreamPart part;
   std::string taken = std::exchange(bytes_, bytes_.substr(whole_.bytes));
   taken.resize(whole_.bytes);  // replicas get these bytes, and no more
@@ -92,8 +97,8 @@ std::optional<StreamPart> IncomingStream::take() {
   requests_.resize(whole_.requests);
   part.requests = std::move(requests_);
   part.end = begin_ += static_cast<int64_t>(whole_.bytes);
-  part.asked_at = std::exchange(asked_at_, -1);
-  part.successor = std::exchange(successor_, "");
+  part.asked_at = asked_at_;
+  part.successor = successor_;
   // Parse the remaining bytes again, because they have moved in the buffer.
   read_anew();
   parse();

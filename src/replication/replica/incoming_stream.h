@@ -55,8 +55,9 @@ class IncomingStream {
   void begin(int64_t offset);
   void add(Bytes bytes);
   // Removes and returns the complete requests received so far. Returns nullopt if there are none,
-  // or if all belong to an unfinished transaction.
-  std::optional<StreamPart> take();
+  // or if all belong to an unfinished transaction. The part ends with the first request or
+  // transaction that reaches `enough_bytes`.
+  std::optional<StreamPart> take(size_t enough_bytes = SIZE_MAX);
   // Returns the stream offset after the last received byte.
   int64_t received() const { return begin_ + static_cast<int64_t>(bytes_.size()); }
   bool is_full() const { return bytes_.size() > waiting_max_ && whole_.bytes > 0; }
@@ -73,7 +74,7 @@ class IncomingStream {
   };
 
   void read_anew();
-  void parse();
+  void parse(size_t enough_bytes = SIZE_MAX);
   bool note(std::span<const Bytes> argv);
 
   size_t waiting_max_ = kWaitingMax;

@@ -56,6 +56,22 @@ TEST_CASE("a transaction comes as a whole") {
   CHECK(stream.take()->requests.size() == 4);
 }
 
+TEST_CASE("a part can be kept short, but splits no transaction") {
+  IncomingStream stream;
+  stream.begin(0);
+  const std::string set = text_of({"SET", "a", "1"});
+  stream.add(set + text_of({"MULTI"}) + set + text_of({"EXEC"}) + set +
+             text_of({"REPLCONF", "GETACK", "*"}));
+  const StreamPart first = std::move(*stream.take(1));
+  CHECK(*first.bytes == set);
+  CHECK(first.asked_at == -1);
+  CHECK(stream.take(1)->requests.size() == 3);
+  const StreamPart last = std::move(*stream.take());
+  CHECK(last.requests.size() == 2);
+  CHECK(last.asked_at > 0);
+  CHECK(last.end == stream.received());
+}
+
 TEST_CASE("a question of the master ends a part") {
   IncomingStream stream;
   stream.begin(7);

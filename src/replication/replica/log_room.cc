@@ -28,6 +28,8 @@ constexpr int64_t kAfterCompactionMs = 1000;
 constexpr uint64_t kFirstFileBytes = 256 << 10;
 // Beyond min-free-disk, a new AOF leaves at most twice its ballast free (disk_space.h).
 constexpr uint64_t kTwoBallastsBytes = 4 << 20;
+constexpr uint64_t kPartBytesMin = 256
+                                   << 10;  // The rest of the stream is parsed anew after each part.
 
 // A file that a backup shares frees no space.
 uint64_t bytes_freed_by_deleting(const std::string& directory) {
@@ -53,7 +55,9 @@ bool LogRoom::is_log_large() const {
 
 // An AOF that cannot be written has its own limit (MasterLink::Home::is_log_full()).
 bool LogRoom::is_short() const {
-  return is_log_large() && aof_.write_ok.load() && !aof_.log->refusal(DiskUse::kChange).empty();
+  if (!aof_.on.load() || !aof_.write_ok.load()) return false;
+  return aof_.log->room_for_changes() < wanted_bytes_ ||
+         (is_log_large() && !aof_.log->refusal(DiskUse::kChange).empty());
 }
 
 uint64_t LogRoom::room_for_new_log() const {
@@ -73,14 +77,20 @@ bool LogRoom::fits(uint64_t bytes) const {
   return room > kTwoBallastsBytes && bytes <= (room - kTwoBallastsBytes) / 5 * 4;
 }
 
+size_t LogRoom::part_bytes() const {
+  return aof_.on.load() ? std::max(aof_.log->room_for_changes() / 2, kPartBytesMin) : SIZE_MAX;
+}
+
 // Each kind of write goes on for one step longer than on a master (disk_space.h), and removals
 // never wait. So a master with an equal disk refuses first, and its deletions arrive here.
 bool LogRoom::must_wait(const StreamPart& part) {
+  wanted_bytes_ = part.bytes->size();
   const bool lacks_room = is_short();
   has_warned_ &= lacks_room;
   const DiskUse use = lacks_room ? disk_use_of_part(part) : DiskUse::kNothing;
   const bool waits = use == DiskUse::kGrow ||
                      (use == DiskUse::kChange && !aof_.log->refusal(DiskUse::kPop).empty());
+  if (use != DiskUse::kGrow) wanted_bytes_ = 0;
   if (!waits) {
     end_wait();
     return false;

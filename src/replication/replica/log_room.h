@@ -43,6 +43,8 @@ class LogRoom {
   // Returns whether keys of this size fit if the AOF is deleted. It waits for the disk.
   bool fits(uint64_t bytes) const;
 
+  // Returns how long the next part should be, so that it does not wait for its size alone.
+  size_t part_bytes() const;
   // Returns whether this part must wait. Then a wait begins or goes on, and otherwise it ends.
   bool must_wait(const StreamPart& part);
   void end_wait() { wait_ = {}; }
@@ -58,7 +60,8 @@ class LogRoom {
   const AppendOnlyLogState& aof_;
   const Options& options_;
   Wait wait_;
-  bool has_warned_ = false;  // since the disk last had room
+  uint64_t wanted_bytes_ = 0;  // the size of the last part, if that has waited and adds data
+  bool has_warned_ = false;    // since the disk last had room
 };
 
 }  // namespace cobnut::replication

@@ -267,7 +267,7 @@ Bytes MasterLink::read_lines(Bytes bytes) {
 
 void MasterLink::begin_snapshot(const std::string& line) {
   if (line.starts_with('-')) return fail("it can't send its snapshot: " + line);
-  snapshot_ = std::make_unique<IncomingSnapshot>(log_reserve(options_));
+  snapshot_ = std::make_unique<IncomingSnapshot>(snapshot_reserve(options_, home_.aof()));
   const uint64_t memory_max = available_memory() / kSnapshotShare;
   // A disk that can hold the keys may still lack room for their snapshot. Its file needs a larger
   // reserve, and the old AOF can only go when the snapshot has replaced its keys (W11). A replica
@@ -395,8 +395,9 @@ void MasterLink::apply_more() {
   stream_.fit_into(home_.queue_bytes());
   if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
   if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
-  if (!next_part_) next_part_ = stream_.take();
-  if (next_part_ && home_.backup_hooks() != nullptr && room_.must_wait(*next_part_)) return;
+  const bool minds_room = home_.backup_hooks() != nullptr;
+  if (!next_part_) next_part_ = stream_.take(minds_room ? room_.part_bytes() : SIZE_MAX);
+  if (next_part_ && minds_room && room_.must_wait(*next_part_)) return;
   if (auto part = std::exchange(next_part_, std::nullopt)) {
     asked_at_ = part->asked_at;
     successor_ = part->successor;

@@ -147,7 +147,7 @@ void MasterLink::check_id(Bytes reached_id) {
   }
   may_tell_log_bytes_ = is_cobnut;
   if (!is_cobnut) return ask(Stage::kOwnId);
-  ask(room_.is_log_large() ? Stage::kLogBytes : Stage::kPsync);
+  ask(room_.is_log_large() || has_left_stream_ ? Stage::kLogBytes : Stage::kPsync);
 }
 
 // A master of an earlier version answers with an error. Then this replica waits in its stream.

@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from tests.harness import Client, until
+from tests.harness import HOST, Client, until
 from tests.harness.fixtures.log import LogFixture, LogNode
 from tests.harness.marks import long
 from tests.harness.resp import is_error
@@ -230,6 +230,33 @@ def test_deletions_free_the_disk(fixture: LogFixture) -> None:
 def test_deletions_without_reserve(fixture: LogFixture) -> None:
     """the same with min-free-disk 0, appendfsync always, and no automatic compactions"""
     check_ways_back(fixture, "--min-free-disk", 0, "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0)
+
+
+def with_garbage_at_reserve(fixture: LogFixture) -> LogNode:
+    """Returns a server whose disk is just above the reserve, and whose AOF is mostly garbage."""
+    node, disk = on_small_disk(fixture, 24 * MB, "--rdbcompression", "no", "--repl-diskless-sync-delay", 0)
+    count = 0
+    while disk.free() > RESERVE + MB // 2:
+        run_all(node, [as_string(number) for number in range(count, count + BATCH)])
+        count += BATCH
+    node.compact_generations()  # Now only new bytes would make the next compaction due.
+    run_all(node, [("DEL", *(f"key:{number}" for number in range(count) if number % 4 != 0))])
+    return node
+
+
+def test_garbage_yields_to_full_sync(fixture: LogFixture) -> None:
+    """a master whose snapshot lacks room frees the garbage of its AOF, and then gives a full sync"""
+    master = with_garbage_at_reserve(fixture)
+    replica = fixture.unlogged("--replicaof", f"{HOST} {master.port}")
+    until("the replica has synced", replica.is_linked)
+    assert digest(replica) == digest(master)
+
+
+def test_garbage_yields_to_save(fixture: LogFixture) -> None:
+    """the same for SAVE"""
+    node = with_garbage_at_reserve(fixture)
+    until("a save succeeds", lambda: node.ask("SAVE") == b"OK")
+    check_restart(node)
 
 
 JOB_RESERVE = 2 * RESERVE

@@ -1,6 +1,7 @@
 """Replicas in a cluster or a failover group whose master has more data than their disk holds (W12)."""
 from __future__ import annotations
 
+import itertools
 import os
 import shutil
 from collections.abc import Callable
@@ -121,6 +122,32 @@ def test_cluster_replica_recovers(fixture: LogFixture) -> None:
 def test_cluster_replica_recovers_by_trim(fixture: LogFixture) -> None:
     """the same for a trimmed queue"""
     check_cluster_replica_recovers(fixture, as_element, trim_queue)
+
+
+def check_burst(fixture: LogFixture, burst: list[Request], removal: Request) -> None:
+    """The replica has little room left, and then gets far more at once."""
+    master, replica, disk = cluster_pair(fixture, "--repl-backlog-size", "64mb", "--cluster-node-timeout", 600_000)
+    for first in itertools.takewhile(lambda _: disk.free() > RESERVE // 2, itertools.count(0, STEP)):
+        send(master, map(as_string, range(first, first + STEP)))
+        await_stored(master, replica)
+    replica.pause()
+    send(master, burst)
+    replica.resume()
+    until("the replica has left", lambda: HAS_LEFT in replica.log())
+    assert "the disk is full" not in replica.log()
+    send(master, [delete_strings(DISK_BYTES // len(VALUE)), removal])
+    await_stored(master, replica)
+    check_takeover(master, replica)
+
+
+def test_burst_leaves_room(fixture: LogFixture) -> None:
+    """a replica that catches up on a burst of pushes keeps the room that it needs to recover"""
+    check_burst(fixture, [as_element(number) for number in range(1000)], ("DEL", "queue"))
+
+
+def test_large_value_leaves_room(fixture: LogFixture) -> None:
+    """the same for one value that is larger than the free space"""
+    check_burst(fixture, [("SET", "large", VALUE * 600)], ("DEL", "large"))
 
 
 def test_cluster_replica_gets_space(fixture: LogFixture) -> None:

@@ -121,9 +121,10 @@ void Compactor::compact(bool was_asked, uint64_t request) {
   decide_on_reserve(1);
   const bool is_full = was_asked || !trusts_locations();
   const uint64_t step_bytes = asked_step_bytes_.exchange(0);
+  const bool reclaims = reclaims_next_.exchange(false) || is_disk_low_;
   Outcome outcome = is_full           ? full_compaction()
                     : step_bytes != 0 ? single_step(step_bytes)
-                    : is_disk_low_    ? reclaim()
+                    : reclaims        ? reclaim()
                                       : generational_compaction(false);
   if (outcome == Outcome::kStepped) outcome = reclaim(true);
   previous_began_ms_ = began_ms;

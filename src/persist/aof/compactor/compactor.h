@@ -33,6 +33,7 @@
 //       marks of changed keys hold too. Its marks always begin in a later file than those before,
 //       which tells a start which step is the newest. A step empties whole files, so a small
 //       reserve on a small disk gets small files.
+//   G12  If the reserve stops a snapshot, the rounds of G9 run although the disk is not low.
 #pragma once
 
 #include <atomic>
@@ -195,6 +196,7 @@ class Compactor {
   std::optional<Setback> setback() const;
   bool is_over(const Setback& setback, const DiskReading& disk) const;
   std::optional<bool> is_due_for_room();
+  bool is_due_for_snapshot();
   bool is_last_chance() const;
 
   Server& server_;
@@ -226,6 +228,7 @@ class Compactor {
   std::atomic<uint64_t> asked_step_bytes_{0};
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> hurries_{false};
+  std::atomic<bool> reclaims_next_{false};  // G12
   std::atomic<bool> is_awaited_{false};
   std::atomic<uint64_t> served_{0}, shortages_{0};
   mutable Mutex mutex_;

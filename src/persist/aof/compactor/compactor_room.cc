@@ -1,4 +1,4 @@
-// The compactor on a disk that is short of space (G8 to G11 in compactor.h).
+// The compactor on a disk that is short of space (G8 to G12 in compactor.h).
 #include <algorithm>
 #include <utility>
 
@@ -33,11 +33,9 @@ bool is_replayed(const OlderFile& file, const Inventory& files) {
 
 // The last compaction has measured the ratio. It holds while the data are of a similar size.
 uint64_t Compactor::estimate_living() const {
-  constexpr uint64_t kRecordBeyondEntry = 8;  // bytes
   const Sums::Logged now = server_.sums.logged(*server_.maps.table());
   const uint64_t base = server_.aof.base_entry_bytes.load();
-  if (base == 0 || now.bytes / 2 > base || base / 2 > now.bytes)
-    return now.bytes + now.keys * kRecordBeyondEntry;
+  if (base == 0 || now.bytes / 2 > base || base / 2 > now.bytes) return now.bytes_in_new_log();
   const double growth = static_cast<double>(now.bytes) / static_cast<double>(base);
   return static_cast<uint64_t>(growth * static_cast<double>(server_.aof.base_bytes.load()));
 }
@@ -273,7 +271,18 @@ std::optional<bool> Compactor::is_due_for_room() {
     setback_.reset();
   }
   if (disk.is_low()) return server_.aof.bytes.load() > kGainBytesMin;
+  if (is_due_for_snapshot()) return true;
   return std::nullopt;
+}
+
+// G12. The rounds leave half as much garbage as it takes to begin them, so they do not repeat.
+bool Compactor::is_due_for_snapshot() {
+  if (!server_.aof.snapshot_lacked_room.exchange(false)) return false;
+  const uint64_t living = estimate_living();
+  if (above(server_.aof.bytes.load(), living) < std::max(living / 8, 2 * kGainBytesMin))
+    return false;
+  reclaims_next_.store(true);
+  return true;
 }
 
 // Whether the log has garbage, and will soon leave no room to copy its live data.

@@ -110,6 +110,7 @@ class LogWriter final : public Mailbox {
   void retry_soon();  // after a failure (W5)
   void set_fsync_policy(FsyncPolicy rule) { fsync_policy_.store(rule); }
   void set_free_least(uint64_t bytes) { disk_.set_min_free(bytes); }
+  uint64_t changes_until() const { return changes_until_.load(); }
   std::string refusal(DiskUse use) const;                     // as AppendOnlyLog::refusal()
   bool is_whole() const { return is_whole_.load(); }          // as AppendOnlyLog::is_whole()
   bool is_suspended() const { return is_suspended_.load(); }  // W11
@@ -272,6 +273,8 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> reclaims_{false};
   std::atomic<size_t> closed_files_{0};
   std::atomic<DiskUse> allowed_{DiskUse::kGrow};
+  // Changes after this position take the room of deletions (W11, W12).
+  std::atomic<uint64_t> changes_until_{UINT64_MAX};
   mutable Mutex mutex_;
   bool has_file_ GUARDED_BY(mutex_) = false;  // else a new one is about to begin
   Inventory published_ GUARDED_BY(mutex_);
@@ -318,7 +321,6 @@ class LogWriter final : public Mailbox {
   int64_t space_checked_ms_ = 0;
   int64_t failed_ms_ = 0;
   int64_t retry_after_ms_ = kRetryLeastMs;  // counted from failed_ms_
-  uint64_t changes_until_ = UINT64_MAX;     // position: a replica's log is suspended there (W11)
   int64_t resumes_ms_ = 0;                  // a suspended log does not begin anew before
   int64_t resume_pause_ms_ = 0;             // grows with each new log that has lacked room
 };

@@ -81,7 +81,8 @@ void LogWriter::judge_disk(const DiskReading& disk) {
   const uint64_t left = disk.is_low() ? disk.free : disk.free - disk.reserve();
   checks_space_at_ = written_ + std::max(left / kLookAfterPart, kLookAfterBytesMin);
   // If the disk is low even without the log, then another log would not help.
-  changes_until_ = disk.spare(disk.log_bytes) > 0 ? written_ + disk.room_for_changes() : UINT64_MAX;
+  changes_until_.store(disk.spare(disk.log_bytes) > 0 ? written_ + disk.room_for_changes()
+                                                      : UINT64_MAX);
   DiskUse allowed = disk_full_ ? DiskUse::kNothing : disk.allowed();
   if (reclaims_.load() && allowed_.load() != DiskUse::kGrow && disk.free < 2 * disk.reserve())
     allowed = std::min(allowed, DiskUse::kChange);
@@ -114,7 +115,7 @@ void LogWriter::give_up_copies() {
   ask([this] {
     if (is_off_) return;
     if (!is_whole())
-      return may_suspend() && changes_until_ != UINT64_MAX ? suspend() : restart_unfinished_log();
+      return may_suspend() && changes_until() != UINT64_MAX ? suspend() : restart_unfinished_log();
     // The next attempt first deletes the copies (W5).
     if (server_.aof.failed.load() && file_ != nullptr) disk_failed("copy all keys", ENOSPC);
   });

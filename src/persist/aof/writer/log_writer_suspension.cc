@@ -45,7 +45,7 @@ bool LogWriter::may_suspend() const {
 
 // Whether the next chunk would take the room of deletions. Copies have their own rule (G8).
 bool LogWriter::is_at_limit() const {
-  if (pending_.empty() || written_ + pending_.front().size <= changes_until_) return false;
+  if (pending_.empty() || written_ + pending_.front().size <= changes_until()) return false;
   return may_suspend() && (sealed_ ? has_changes_ : has_changes(pending_.front()));
 }
 
