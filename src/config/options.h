@@ -230,10 +230,15 @@ struct Options {
   std::string cluster_announce_hostname, cluster_announce_human_nodename;
   EndpointType cluster_preferred_endpoint_type = EndpointType::kIp;
   bool cluster_slot_stats_enabled = false;
+  std::string cluster_secret_file;  // empty: nodes have no secret of their own
+  bool cluster_require_secret = false;
 
   // failover groups
   std::string failover_peers;  // config/seeds.h reads it; empty: there is no group
   bool failover_vote_only = false;
+  bool failover_on_fault = true;
+  std::string failover_on_busy = "none";  // durations.h
+  bool failover_plain_clients = false;
   int64_t master_port = 0, sentinel_port = 0;  // 0: none
   std::string sentinel_master_name = "mymaster";
   std::string sentinel_requirepass;  // empty: none
@@ -241,6 +246,8 @@ struct Options {
   // backups
   int64_t backup_count = 0;        // other nodes that have a write before it is answered
   int64_t async_backup_count = 0;  // further copies that a group should have
+  int64_t min_backup_count = -1;   // -1: the default of a cluster or a group
+  bool pops_wait_for_backups = true;
   bool fail_on_indeterminate = true;
   int64_t failover_after = 0;  // milliseconds; 0: an election waits for copies for ever
 
