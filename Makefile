@@ -309,7 +309,7 @@ peer-files:     ## files with every type from another server, and back; PEER=/pa
 	@$(call BUILD,build,integration_test)
 	@COBNUT_TEST_PEER="$(PEER)" build/integration_test --source-file='*/peer_files_test.cc'
 
-simulation:     ## the cluster's rules in a simulator: 100,000 whole clusters and as many failover groups, one of 1,000 nodes, a million walks of backups
+simulation:     ## the cluster's rules in a simulator: 100,000 whole clusters, failover groups and single failures, one of 1,000 nodes, a million walks of backups
 	@tools/setup run build
 	@$(CONFIGURE_TESTS)
 	@$(call BUILD,build,cluster_test world_test)

@@ -156,6 +156,7 @@ _cobnut_flags="
   --archive-instance-role
   --archive-ca-file
   --backup-count
+  --min-backup-count
   --async-backup-count
   --fail-on-indeterminate
   --failover-after
@@ -198,6 +199,8 @@ _cobnut_flags="
   --propagation-error-behavior
   --failover-peers
   --failover-vote-only
+  --failover-on-fault
+  --failover-on-busy
   --master-port
   --sentinel-port
   --sentinel-master-name
@@ -493,6 +496,7 @@ _cobnut() {
     --archive-addressing) words="auto path virtual" ;;
     --archive-instance-role) words="yes no" ;;
     --backup-count) words="0" ;;
+    --min-backup-count) words="-1" ;;
     --async-backup-count) words="0" ;;
     --fail-on-indeterminate) words="yes no" ;;
     --failover-after) words="0" ;;
@@ -520,6 +524,7 @@ _cobnut() {
     --slave-announce-port) words="0" ;;
     --propagation-error-behavior) words="ignore panic panic-on-replicas" ;;
     --failover-vote-only) words="yes no" ;;
+    --failover-on-fault) words="yes no" ;;
     --master-port) words="0" ;;
     --sentinel-port) words="0" ;;
     --cluster-enabled) words="yes no" ;;

@@ -15,7 +15,7 @@ constexpr size_t kAddressBytes = 46;
 // backup count and the zone there.
 constexpr size_t kReservedBytes = 30;
 constexpr Bytes kOwnMark = "CBNT\1";
-constexpr uint8_t kLacksData = 1, kSyncs = 2;
+constexpr uint8_t kLacksData = 1, kSyncs = 2, kDisowns = 16;
 // Valkey also has messages with a short header, whose types are unknown here. It sends them to a
 // node that has replaced a Valkey node, until it has seen that node's new flags.
 constexpr size_t kShortHeaderBytes = 16;
@@ -74,7 +74,8 @@ void write_header(const BusMessage& message, size_t bytes, MessageWriter& out) {
   out.number(static_cast<uint16_t>(message.extensions.size()));
   out.bytes(kOwnMark);
   out.number(static_cast<uint8_t>((message.lacks_data ? kLacksData : 0) |
-                                  (message.syncs ? kSyncs : 0) | message.scaling_flags));
+                                  (message.syncs ? kSyncs : 0) | (message.disowns ? kDisowns : 0) |
+                                  message.scaling_flags));
   out.number(static_cast<uint8_t>(message.backup_count ? *message.backup_count + 1 : 0));
   out.number(message.zone);
   out.text({}, kReservedBytes - kOwnMark.size() - 2 - sizeof(message.zone));
@@ -92,6 +93,7 @@ void read_own_fields(Bytes reserved, BusMessage* message) {
   const auto flags = number_at<uint8_t>(reserved, kOwnMark.size());
   message->lacks_data = (flags & kLacksData) != 0;
   message->syncs = (flags & kSyncs) != 0;
+  message->disowns = (flags & kDisowns) != 0;
   message->scaling_flags = flags & scaling_flag::kAll;
   const auto count = number_at<uint8_t>(reserved, kOwnMark.size() + 1);
   if (count != 0) message->backup_count = count - 1;

@@ -110,11 +110,13 @@ struct BusMessage {
   uint8_t message_flags = 0;
   bool is_down = false;  // The sender considers the cluster down.
   // The sender is a Cobnut node. write_message() always marks this, in bytes that Redis and Valkey
-  // ignore. Only Cobnut nodes send the five fields after this one.
+  // ignore. Only Cobnut nodes send the six fields after this one.
   bool is_cobnut = false;
   // The sender is a replica without keys, or a master that started without keys.
   bool lacks_data = false;
   bool syncs = false;  // The sender is receiving or loading a snapshot.
+  // The sender of this PONG has forgotten the master that has asked, or knows its successor.
+  bool disowns = false;
   uint8_t scaling_flags = 0;
   // The sender's backup-count, at most 254. Only versions that keep a SlotRecord send it.
   std::optional<uint8_t> backup_count;

@@ -238,11 +238,15 @@ void BusState::Parts::take(const input::Received& received) {
   // The PONG is sent after any UPDATE, so a replaced master learns of its successor before the PONG
   // renews its lease.
   const bool asks = message.type == MessageType::kPing || message.type == MessageType::kMeet;
-  if (asks && bus.links.contains(link)) pong(bus, link, sender_takes_extensions(message));
+  if (asks && bus.links.contains(link))
+    pong(bus, link, sender_takes_extensions(message), is_replaced_master(bus, message));
 }
 
 void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
   sender.heard_ms = bus.now_ms;
+  const bool denies_term =
+      sender.has_slots() && (!message.master.empty() || message.config_epoch < sender.config_epoch);
+  sender.denies_term_ms = denies_term ? std::min(sender.denies_term_ms, bus.now_ms) : kForever;
   sender.offset = message.offset;
   sender.make = message.is_cobnut ? Node::Make::kCobnut : Node::Make::kOther;
   sender.scaling_flags = message.scaling_flags;
@@ -270,7 +274,7 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
       take_extensions(bus, sender, message);
       take_slots(bus, sender, link, message);
       if (message.type == MessageType::kPong && link == sender.outbound)
-        take_answer(bus, sender, message.config_epoch);
+        take_answer(bus, sender, message);
       return take_gossip(bus, &sender, message);
     case MessageType::kFail:
       return take_fail_message(bus, sender, message.data);

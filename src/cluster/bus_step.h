@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "cluster/backups/fitness.h"
 #include "cluster/backups/gate.h"
 #include "cluster/bus_message.h"
 #include "cluster/safeguards.h"
@@ -38,6 +39,8 @@ struct FailoverSettings {
   // A secret by which this member's master-port recognizes the other members (PeerView::token). It
   // has the form of a node id.
   std::string token;
+  bool gives_way = true;  // failover-on-fault
+  uint32_t priority = 0;  // replica-priority. Among equal copies, the lowest one leads.
 };
 
 // The settings of the bus. They come from the cluster-* options and from the switches of DEBUG.
@@ -60,7 +63,9 @@ struct BusSettings {
   int64_t replica_ping_period_s = 10;  // repl-ping-replica-period
   int64_t migration_barrier = 1;
   int64_t backup_count = 0, async_backup_count = 0;
-  int64_t failover_after_ms = 0;  // the option failover-after, or 0 if it is off
+  int64_t min_backup_count = -1;      // -1 stands for the default (backups/floor.h)
+  int64_t min_replicas_to_write = 0;  // It is 0 while that option is not in force.
+  int64_t failover_after_ms = 0;      // the option failover-after, or 0 if it is off
   bool allows_replica_migration = true;
   bool requires_full_coverage = true;
   bool replica_no_failover = false;
@@ -106,6 +111,10 @@ struct Tick {
   std::string history;      // the replication id of the data
   uint64_t history_offset = 0;
   std::shared_ptr<const std::map<std::string, uint64_t>> fingerprints;  // may be nullptr
+  Fitness fitness = Fitness::kUnknown;
+  // So many replicas get a full sync from this master, or have sent something in the last
+  // kReplicaSilenceMs.
+  size_t replicas_heard = 0;
 };
 // Reports that a connection that Actions::connects asked for is now open.
 struct Connected {

@@ -43,6 +43,12 @@ enum class Safeguard : uint8_t {
   kPreVote,          // a replica campaigns only if a majority cannot reach the master
   kRestoredStops,    // a server with keys of its own does not sync from an existing group
   kLoadingIsNoCopy,  // the promise of a master that still loads says nothing about its data
+  kFloor,            // a late replica stays in the roster if the floor needs it
+  kGivingWay,        // a master that cannot serve gives way
+  kBackOff,          // a fault that follows the role causes ever fewer elections
+  kRelay,            // a copy that may not lead passes its data on
+  kFormerMaster,     // a master that answers as a replica counts as missing
+  kOldDirectory,     // a master that has forgotten its own term is not caught up
 };
 
 }  // namespace cobnut::cluster

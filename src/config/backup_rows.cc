@@ -19,6 +19,17 @@ const Option kBackupRows[] = {
          "Synchronous replicas in a cluster: how many replicas must have a write before it is "
          "acknowledged. This many nodes of a shard can fail without losing an acknowledged write."},
     {.table = "backups",
+     .name = "min-backup-count",
+     .field = &Options::min_backup_count,
+     .min = -1,
+     .max = kBackupsMax,
+     .runtime = true,
+     .ours = true,
+     .doc =
+         "Synchronous replicas that a master keeps waiting for when they are late or gone; 0: it "
+         "goes on alone; -1: 0 in a cluster, and in a failover group as many as remain after "
+         "the loss of one member."},
+    {.table = "backups",
      .name = "async-backup-count",
      .field = &Options::async_backup_count,
      .max = kBackupsMax,

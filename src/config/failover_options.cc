@@ -18,6 +18,8 @@ int64_t members_of(const Options& options) {
 std::vector<FailoverProblem> problems_outside_group(const Options& options) {
   const std::pair<Bytes, bool> uses[] = {
       {"failover-vote-only", options.failover_vote_only},
+      {"failover-on-fault", !options.failover_on_fault},
+      {"failover-on-busy", options.failover_on_busy != Options().failover_on_busy},
       {"master-port", options.master_port != 0},
       {"sentinel-port", options.sentinel_port != 0},
       {"sentinel-master-name", options.sentinel_master_name != Options().sentinel_master_name},

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <string>
 
+#include "config/durations.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/seeds.h"
@@ -15,6 +16,10 @@ std::string check_master_name(std::string& name) {
   const auto is_plain = [](char c) { return c >= '!' && c <= '~' && c != ','; };
   if (!name.empty() && name.size() <= kBytesMax && std::ranges::all_of(name, is_plain)) return "";
   return "the name must have 1 to 128 printable ASCII characters, without spaces and commas";
+}
+
+std::string check_busy_time(std::string& text) {
+  return parse_duration_ms(text, kDayMs) ? "" : "argument must be none, or a duration up to 1d";
 }
 
 const Option kFailoverRows[] = {
@@ -32,6 +37,21 @@ const Option kFailoverRows[] = {
      .field = &Options::failover_vote_only,
      .ours = true,
      .doc = "This member of a failover group holds no keys, and only votes."},
+    {.table = "failover",
+     .name = "failover-on-fault",
+     .field = &Options::failover_on_fault,
+     .runtime = true,
+     .ours = true,
+     .doc = "The master of a failover group gives way to a fit replica if its disk is full, broken "
+            "or hangs, or if the replicas cannot reach its port."},
+    {.table = "failover",
+     .name = "failover-on-busy",
+     .field = &Options::failover_on_busy,
+     .runtime = true,
+     .ours = true,
+     .check = check_busy_time,
+     .doc = "With failover-on-fault, the master also gives way if a command or a script runs for "
+            "this long, such as 3s; none: never."},
     {.table = "failover",
      .name = "master-port",
      .field = &Options::master_port,

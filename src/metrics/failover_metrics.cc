@@ -49,6 +49,8 @@ constexpr Metric kFailoverMetrics[] = {
      "peers whose users, maps or options differ from those of this member"},
     {"Failover", "failover_waits_for", kInfo, of_group<&FailoverStats::waits_for>,
      "a sentence that says why there is no master, or empty"},
+    {"Failover", "failover_at_risk", kInfo, of_group<&FailoverStats::risk>,
+     "a sentence that says why the group cannot lose a member now, or empty"},
 };
 
 }  // namespace

@@ -30,7 +30,7 @@ struct PeerStats {
 struct FailoverStats {
   std::string state;
   std::string master;  // its address, or empty
-  std::string waits_for;
+  std::string waits_for, risk;
   uint64_t epoch = 0, members = 0, majority = 0;
   bool can_lose_one = false, is_ready = false;
   std::vector<PeerStats> peers;

@@ -37,6 +37,9 @@ struct LinkedCopy {
   int64_t applied, kept;
   uint64_t behind_bytes;
   int64_t heard_ms;  // monotonic time when the replica last sent something
+  // Monotonic time when the replica last showed progress as a backup. It has kept more, or has said
+  // that it receives or applies a large change.
+  int64_t worked_ms;
 };
 
 class BackupHooks {

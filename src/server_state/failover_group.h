@@ -57,6 +57,7 @@ struct GroupView {
 
   size_t members = 0, majority = 0;  // by the newest list of members
   bool can_lose_one = false;     // Any one server may fail now, and the group keeps every write.
+  std::string risk;              // Otherwise this sentence says why not.
   bool is_failing_over = false;  // A planned change of the master is under way at this member.
   std::string waits_for;  // A sentence for the operator that says why there is no master, or empty.
 

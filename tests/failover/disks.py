@@ -1,4 +1,4 @@
-"""A master whose disk hangs still answers on the bus. So it stays the master until its disk returns or it is killed."""
+"""A master whose disk hangs still answers on the bus. Here the disk returns, or it is killed, before it gives way."""
 from __future__ import annotations
 
 import contextlib
@@ -55,7 +55,7 @@ def await_value(group: Group, value: bytes) -> None:
 
 def test_hung_disk_returns(group: Group) -> None:
     """a master whose disk hangs neither acknowledges a write nor hands over, and the group goes on when it returns"""
-    group.flags += ["--cluster-manual-failover-timeout", 1000]
+    group.flags += ["--cluster-manual-failover-timeout", 1000, "--failover-on-fault", "no"]
     disks = form_with_disks(group, PATIENT_MS)
     master, replica = group.master(), group.replicas()[0]
     is_acknowledged = False

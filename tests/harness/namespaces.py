@@ -114,6 +114,14 @@ class Hub:
                 self.rules.remove(rule)
             self.apply()
 
+    def limit_rate(self, address: str, rate: str) -> None:
+        """Packets to this server get no more than a rate such as `8mbit`."""
+        try:
+            feed([program("tc"), "-batch", "-"],
+                 [f"qdisc add dev host{address.split('.')[2]} root tbf rate {rate} burst 128kb latency 100ms"])
+        except OSError as error:
+            raise needs.Missing(f"it needs the queueing discipline tbf: {error}") from None
+
     def apply(self) -> None:
         feed([self.restore, "--wait"], ["*filter", *(f"-A FORWARD {rule}" for rule in self.rules), "COMMIT"])
 

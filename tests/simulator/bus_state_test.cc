@@ -66,6 +66,22 @@ TEST_CASE("bus: the replica with most data replaces a dead master after one node
   CHECK(follows(cluster, 3, 6));
 }
 
+TEST_CASE("bus: a replaced master gets no lease from masters that have forgotten it") {
+  for (const int64_t away_ms : {4 * kT, 70 * kT}) {  // The second outlasts the ban.
+    SimulatedCluster cluster(6, 3);
+    for (size_t other = 1; other < 6; other++) {
+      const int64_t ms = other == 3 ? 2 * away_ms + 20 * kT : away_ms;
+      cluster.cut(0, other, ms);
+      cluster.cut(other, 0, ms);
+    }
+    REQUIRE(comes_to_serve(cluster, 3, 0, 3 * kT));
+    cluster.run_for(kT / 2);
+    for (size_t other = 1; other < 6; other++)
+      CHECK(cluster.administer(other, Forget{cluster[0].id}) == "OK");
+    CHECK(!comes_to_serve(cluster, 0, 0, away_ms + 10 * kT));
+  }
+}
+
 TEST_CASE("bus: a replica replaces a winner that it never reached, unless its keys are gone") {
   for (const bool keys_are_gone : {false, true}) {
     SimulatedCluster cluster(7, 3);

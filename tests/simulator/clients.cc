@@ -40,7 +40,7 @@ void Clients::run(size_t machine, const Request& request) {
   const uint16_t slot = slot_of_key(request.key);
   const SlotState state = process.slots[slot];
   if (!is_owned(state) && !(state == SlotState::kImporting && request.is_asking)) return;
-  if (!process.is_writable(network_.now_ms()) ||
+  if (!process.is_writable(network_.now_ms()) || !process.takes_requests ||
       (process.slot_migrator != nullptr && process.slot_migrator->is_closed(slot)) ||
       (request.writes && migrating == std::pair(machine, slot)))
     return;

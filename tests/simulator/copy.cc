@@ -85,7 +85,8 @@ void SimulatedCopy::sync_soon() {
   constexpr int64_t kCycleMs = 300;
   if (durability_ == Durability::kNoLog || run_.loads || std::exchange(run_.syncs, true)) return;
   run_.synced_ms = now_ms();
-  const int64_t done_ms = now_ms() + network_.save_ms + (log_counts_ ? 0 : kCycleMs);
+  const int64_t done_ms = std::max(now_ms(), self().process.disk_hangs_until_ms) +
+                          network_.save_ms + (log_counts_ ? 0 : kCycleMs);
   network_.at(done_ms, machine_, [this, position = log_.size(), full_syncs = full_syncs_] {
     run_.syncs = false;
     if (full_syncs == full_syncs_) {
@@ -183,6 +184,9 @@ input::Tick SimulatedCopy::info() {
     tick.offset = info.offset.value_or(0);
     write_tokens();
     tell_of_peers(info);
+    tick.replicas_heard = std::ranges::count_if(run_.streams, [this](const StreamPtr& stream) {
+      return now_ms() - stream->heard_ms < kReplicaSilenceMs;
+    });
   } else {
     if (run_.is_streaming) run_.link_up_ms = now_ms();
     tick.offset = run_.link_up_ms ? log_.size() : 0;

@@ -70,7 +70,7 @@ class SimulatedCopy {
   void await_slots(uint64_t write);
   void write_roster(const action::WriteRoster& action);
   void set_gate(const Gate& gate);
-  void await_final_offset() { run_.owes_final_offset = true; }
+  void await_final_offset();
   void break_streams();
   input::Tick info();
 
@@ -85,6 +85,7 @@ class SimulatedCopy {
     size_t master, replica;
     uint64_t master_life, replica_life;
     int64_t to_master_ms = 0, to_replica_ms = 0;  // the last arrivals
+    int64_t heard_ms = kForever;  // when the master got the last report; none comes during a sync
     StreamPosition sent = 0;
   };
   using StreamPtr = std::shared_ptr<Stream>;

@@ -233,6 +233,13 @@ void SimulatedCopy::forfeit_if_lapsed() {
   if (now_ms() >= self().process.serve.until_ms) run_.waiting.clear();
 }
 
+// In a cluster the offset comes with the next beat, which leaves faults more time to strike.
+void SimulatedCopy::await_final_offset() {
+  run_.owes_final_offset = true;
+  if (!self().settings.failover.peers.empty())
+    network_.at(now_ms() + 1, machine_, [this] { look(); });
+}
+
 void SimulatedCopy::answer() {
   for (auto& [position, leave] : std::exchange(run_.waiting, {})) await(position, std::move(leave));
   const bool is_final = !run_.holds || run_.answered == log_.size();

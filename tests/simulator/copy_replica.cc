@@ -77,8 +77,10 @@ void SimulatedCopy::report() {
   if (report == run_.reported && now_ms() - run_.reported_ms < kReportMs) return;
   run_.reported = report;
   run_.reported_ms = now_ms();
-  carry(run_.stream,
-        [report, from = machine_](SimulatedCopy& master) { master.take_report(from, report); });
+  carry(run_.stream, [report, stream = run_.stream](SimulatedCopy& master) {
+    stream->heard_ms = master.now_ms();
+    master.take_report(stream->replica, report);
+  });
 }
 
 }  // namespace cobnut::cluster

@@ -46,6 +46,11 @@ class GroupWorld : private Network {
   // These two need five members with data. Random faults meet them in one of 50,000 runs.
   std::string remove_cut_off_master();
   std::string let_member_miss_term();
+  // group_world_judge.cc has these, which also judge how soon the group serves again.
+  std::string survive_one_failure();
+  std::string return_with_old_directory();
+  std::string let_fault_follow_role();
+  std::string elect_by_priority();
 
  private:
   static constexpr int64_t kTimeoutMs = 1000;
@@ -81,6 +86,7 @@ class GroupWorld : private Network {
   void stop(size_t machine);
   void cut_between(size_t one, size_t other, int64_t ms, Port port);
   void partition(const std::vector<size_t>& side, int64_t ms);
+  void impair(size_t victim);
   void strike(size_t victim);
 
   // -- group_world_episodes.cc
@@ -94,6 +100,13 @@ class GroupWorld : private Network {
   void lose_most_members();
   void lose_everything();
   void restore_one_member();
+
+  // -- group_world_judge.cc
+  bool form_with_defaults();
+  std::vector<size_t> replicas_with_data();
+  void let_replicas_lag(size_t leader, size_t victim);
+  int64_t fail_for_good(size_t victim);
+  void judge_recovery(size_t victim, int64_t noticed_after_ms);
 
   struct Fate {
     int64_t starts_ms = kForever;  // while it is dead

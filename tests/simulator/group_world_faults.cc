@@ -148,9 +148,19 @@ void GroupWorld::partition(const std::vector<size_t>& side, int64_t ms) {
   say(side.front(), text);
 }
 
+// It still takes requests, so that a master which gives way has writes in flight.
+void GroupWorld::impair(size_t victim) {
+  Machine::Process& process = (*this)[victim].process;
+  const int64_t end_ms = now_ms() + fault_ms();
+  process.fitness = chance(2) ? Fitness::kRefusesWrites : Fitness::kDiskHangs;
+  if (process.fitness == Fitness::kDiskHangs && chance(2)) process.disk_hangs_until_ms = end_ms;
+  say(victim, "It " + std::string(describe_impairment(process.fitness)));
+  at(end_ms, victim, [&process] { process.fitness = Fitness::kFit; });
+}
+
 void GroupWorld::strike(size_t victim) {
   if (!is_running(victim)) return;
-  switch (random_below(12)) {
+  switch (random_below(14)) {
     case 0:
     case 1:
     case 2:
@@ -177,6 +187,9 @@ void GroupWorld::strike(size_t victim) {
       save_ms = 1 + random_below(kTimeoutMs / 20);
       (*this)[victim].clock_error_ms = random_below(20 * kTimeoutMs) - 10 * kTimeoutMs;
       return say(victim, "The network and the disks are slow, and this clock jumps");
+    case 11:
+    case 12:
+      return impair(victim);
     default: {
       const std::string answer =
           administer(victim, admin_request::HandOver{.is_called_off = chance(5)});

@@ -2,6 +2,8 @@
 #include <doctest/doctest.h>
 
 #include <cstdio>
+#include <functional>
+#include <tuple>
 
 #include "tests/simulator/group_world.h"
 #include "tests/simulator/runs.h"
@@ -63,6 +65,53 @@ TEST_CASE("failover group: a handover takes one election, even with slow disks")
   }
 }
 
+using Story = std::string (GroupWorld::*)();
+
+std::string tell_story(Story story, uint64_t seed, Safeguard left_out = Safeguard::kNone) {
+  GroupCounts counts;
+  GroupShape shape = GroupShape::of(seed);
+  shape.is_restored = false;
+  GroupWorld world(shape, seed, left_out, counts);
+  return (world.*story)();
+}
+
+void tell_stories(Story story, uint64_t first_seed, uint64_t runs) {
+  for (uint64_t seed = first_seed; seed < first_seed + runs; seed++) {
+    const std::string verdict = tell_story(story, seed);
+    if (!verdict.empty()) FAIL_CHECK("seed " << seed << ": " << verdict);
+  }
+}
+
+TEST_CASE("failover group: after lag and any one failure, it serves in time and has every write") {
+  tell_stories(&GroupWorld::survive_one_failure, 1, kHasFewSlots ? 300 : 2);
+}
+
+TEST_CASE("failover group: a master that returns with an old directory is replaced") {
+  tell_stories(&GroupWorld::return_with_old_directory, 1, kHasFewSlots ? 40 : 1);
+}
+
+TEST_CASE("failover group: a fault that follows the role causes few elections") {
+  tell_stories(&GroupWorld::let_fault_follow_role, 1, kHasFewSlots ? 8 : 1);
+}
+
+TEST_CASE("failover group: among equal copies, the priority decides") {
+  tell_stories(&GroupWorld::elect_by_priority, 1, kHasFewSlots ? 40 : 1);
+}
+
+TEST_CASE("failover group: the judge finds each weakened rule" * doctest::skip(!kSearches)) {
+  using enum Safeguard;
+  constexpr Bytes kOutage = "no client writes in time";
+  constexpr std::tuple<Story, Safeguard, Bytes> kHarms[] = {
+      {&GroupWorld::survive_one_failure, kFloor, kOutage},
+      {&GroupWorld::survive_one_failure, kGivingWay, kOutage},
+      {&GroupWorld::survive_one_failure, kRelay, kOutage},
+      {&GroupWorld::let_fault_follow_role, kBackOff, "in circles"},
+      {&GroupWorld::return_with_old_directory, kFormerMaster, kOutage},
+      {&GroupWorld::return_with_old_directory, kOldDirectory, "acknowledged write"}};
+  for (const auto& [story, left_out, harm] : kHarms)
+    find_harm(std::bind_front(tell_story, story), left_out, harm);
+}
+
 TEST_CASE("failover group: it goes wrong without each safeguard" * doctest::skip(!kSearches)) {
   using enum Safeguard;
   constexpr Bytes kLoss = "acknowledged write";
@@ -82,6 +131,16 @@ TEST_CASE("failover group: it goes wrong without each safeguard" * doctest::skip
     find_harm([&](uint64_t seed, Safeguard without) { return run_group(seed, without, counts); },
               left_out, harm);
   }
+}
+
+TEST_CASE("many single failures" * doctest::skip()) {
+  tell_stories(&GroupWorld::survive_one_failure, number_in("SIMULATION_SEED", 1),
+               number_in("SIMULATION_RUNS", 100'000));
+}
+
+TEST_CASE("many old directories" * doctest::skip()) {
+  tell_stories(&GroupWorld::return_with_old_directory, number_in("SIMULATION_SEED", 1),
+               number_in("SIMULATION_RUNS", 10'000));
 }
 
 TEST_CASE("many failover groups" * doctest::skip()) {

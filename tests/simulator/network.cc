@@ -225,7 +225,8 @@ Actions Network::step(size_t machine, const Input& input) {
 
   // Saves that wait for the disk share its next sync.
   int64_t& done_ms = process.disk_busy_until_ms;
-  if (actions.saves) done_ms = std::max(done_ms, now_ms_ + save_ms);
+  if (actions.saves)
+    done_ms = std::max(done_ms, std::max(now_ms_, process.disk_hangs_until_ms) + save_ms);
   std::string conf = actions.saves && fills_disks ? write_nodes_conf(*cached_view(machine)) : "";
   const bool is_only_sends = !actions.saves && !actions.gate && !actions.serve &&
                              !actions.pause_writes_until_ms && !actions.slot_export;
@@ -358,6 +359,7 @@ void Network::tick(size_t machine) {
   }
   if (self.copy != nullptr) {
     input::Tick info = self.copy->info();
+    if (!self.settings.failover.peers.empty()) info.fitness = process.fitness;
     if (process.slot_migrator != nullptr)
       info.migrations_active = process.slot_migrator->migrations().status().active();
     step(machine, info);

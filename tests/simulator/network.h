@@ -56,7 +56,10 @@ struct Machine {
     uint64_t slot_writes = 0;  // without a copy, each is acknowledged at once
     bool may_stop = false;
     NodeReadiness readiness = NodeReadiness::kJoining;
-    bool is_loading = false;  // Only a member of a failover group runs its bus meanwhile.
+    bool is_loading = false;          // Only a member of a failover group runs its bus meanwhile.
+    Fitness fitness = Fitness::kFit;  // what such a member reports of itself
+    bool takes_requests = true;
+    int64_t disk_hangs_until_ms = 0;
     std::shared_ptr<const GroupView> group;
     std::string refusal;
     std::unique_ptr<SimulatedWriter> writer;

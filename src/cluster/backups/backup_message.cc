@@ -7,14 +7,15 @@ namespace {
 
 constexpr Bytes kModuleId("COBNUT\0\1", 8);
 constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2;
+constexpr size_t kFitnessBytes = 5;  // with the priority
 constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16,
-                  kLoads = 32;
+                  kLoads = 32, kResigned = 64, kRelay = 128;
 
 }  // namespace
 
 std::string write_backup_message(const BackupMessage& message) {
   std::string data(kModuleId);
-  put_number(data, kNoteBytes, 4);
+  put_number(data, kNoteBytes + kFitnessBytes, 4);
   put_number(data, static_cast<uint8_t>(message.kind), 1);
   data += message.replica_set.bytes();
   const DataVersion& data_version = message.data_version;
@@ -25,8 +26,11 @@ std::string write_backup_message(const BackupMessage& message) {
   put_number(data,
              (data_version.is_whole ? kCaughtUp : 0) | (message.is_granted ? kGranted : 0) |
                  (message.is_heard ? kHeard : 0) | (message.has_backups ? kHasBackups : 0) |
-                 (message.wants_out ? kWantsOut : 0) | (message.loads ? kLoads : 0),
+                 (message.wants_out ? kWantsOut : 0) | (message.loads ? kLoads : 0) |
+                 (message.has_resigned ? kResigned : 0) | (message.is_relay ? kRelay : 0),
              1);
+  put_number(data, static_cast<uint8_t>(message.fitness), 1);
+  put_number(data, message.priority, 4);
   return data;
 }
 
@@ -49,6 +53,13 @@ std::optional<BackupMessage> read_backup_message(Bytes data) {
   message.has_backups = (flags & kHasBackups) != 0;
   message.wants_out = (flags & kWantsOut) != 0;
   message.loads = (flags & kLoads) != 0;
+  message.has_resigned = (flags & kResigned) != 0;
+  message.is_relay = (flags & kRelay) != 0;
+  if (data.size() >= kFitnessBytes) {
+    const auto fitness = static_cast<Fitness>(take_number(data, 1));
+    message.fitness = fitness <= Fitness::kBusy ? fitness : Fitness::kUnknown;
+    message.priority = static_cast<uint32_t>(take_number(data, 4));
+  }
   if (message.kind > BackupMessage::Kind::kStored || message.role > BackupMessage::Role::kDeposed ||
       !is_node_id(message.replica_set.bytes()))
     return std::nullopt;

@@ -4,14 +4,17 @@
 //   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
 //   40   id of the replica set           u64  epoch        u64  promise
 //   u64  epoch, u64 serial of a roster        u64  offset
-//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out, 32 loads
+//   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out, 32 loads,
+//                                  64 resigned, 128 relay
+//   u8   fitness     u32  priority
 //
-// Numbers are big endian. A reader ignores further bytes.
+// Numbers are big endian. A reader ignores further bytes. Version 0.6.0 sends no last line.
 #pragma once
 
 #include <optional>
 #include <string>
 
+#include "cluster/backups/fitness.h"
 #include "cluster/backups/rule.h"
 
 namespace cobnut::cluster {
@@ -45,14 +48,21 @@ struct BackupMessage {
   // In a reply, it means yes. In a master's status, it means that the receiver may leave the
   // replica set.
   bool is_granted = false;
-  // In a status, it means that most voters answer this master, or that this replica of a failover
-  // group has heard its master within the node timeout.
+  // In a status, it means that most voters answer this master and it has not resigned, or that this
+  // replica of a failover group has heard its master within the node timeout.
   bool is_heard = false;
   bool has_backups = false;  // In kTellRoster, it means that the roster has backups.
   // In a replica's status, it asks the master to take the replica off the roster.
   bool wants_out = false;
   // In a master's answer, it means that the master has promised, but is still loading its data.
   bool loads = false;
+  // In a master's status, it means that the master will never serve in `epoch` again, and that the
+  // others shall elect without it.
+  bool has_resigned = false;
+  bool is_relay = false;  // In a master's status, it means that the master serves no client.
+  // Only the status of a member of a failover group sets these.
+  Fitness fitness = Fitness::kUnknown;
+  uint32_t priority = 0;
   bool operator==(const BackupMessage&) const = default;
 };
 

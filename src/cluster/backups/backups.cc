@@ -112,6 +112,10 @@ void Backups::follow_role(BusContext& bus) {
     leader_.end(bus);
   } else if (campaign_.wins_by_rule(myself.config_epoch) && bus.copy.roster != nullptr) {
     leader_.begin_term(bus, myself.config_epoch);
+    if (campaign_.is_relay()) {
+      bus.note("This member may not lead, so it serves no client and hands its data over");
+      bus.copy.relays_since_ms = bus.now_ms;
+    }
   } else if (bus.copy.is_ruled) {
     leader_.begin_anew(bus);
   }

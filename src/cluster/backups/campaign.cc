@@ -14,6 +14,7 @@ constexpr int64_t kAskAgainMs = 200;
 constexpr int64_t kOvertakenMs = 20, kVotesMs = 100;
 constexpr int64_t kBackOffMax = 8;  // The pauses stop growing after this many attempts.
 constexpr int64_t kPauseTurnsMax = 8;
+constexpr int64_t kRelayDelayMs = 50;  // By then the other copies have told their last offsets.
 
 // Returns the pause that follows the given number of attempts. `first_ms` follows the first one.
 int64_t grown_pause_ms(const BusContext& bus, int64_t first_ms, int64_t attempts) {
@@ -34,14 +35,32 @@ bool most_miss_master(const BusContext& bus) {
          });
 }
 
+// Returns true if this replica of a failover group may not lead, but has writes that all who may
+// lead lack. They cannot win against it, so it must win and hand over.
+bool must_relay(const BusContext& bus) {
+  if (!bus.rules.members_vote || !bus.settings.keeps(Safeguard::kRelay)) return false;
+  const DataVersion own = own_data_version(bus);
+  bool has_successor = false;
+  for (const auto& [id, last] : bus.copy.statuses) {
+    const BackupMessage* const status = fresh_status(bus, id);
+    if (status == nullptr || id == bus.myself().head().id || !may_lead(bus, id)) continue;
+    if (!own.is_newer_than(status->data_version)) return false;
+    has_successor = true;
+  }
+  return has_successor;
+}
+
 // The failure of a master is remembered for a while after it has come back. A master without slots
 // is replaced too, because its replica set may have taken some that the table does not show yet.
 bool lacks_leader(const BusContext& bus) {
   const Node& myself = bus.myself();
-  if (myself.is_master()) return bus.copy.is_deposed() && is_heard_by_most(bus);
-  if (bus.settings.replica_no_failover) return false;
+  if (myself.is_master())
+    return bus.copy.is_deposed() && !bus.copy.has_resigned && is_heard_by_most(bus);
+  if (bus.settings.replica_no_failover && !must_relay(bus)) return false;
+  if (has_master_resigned(bus)) return true;
   const BackupMessage* const status = fresh_status(bus, myself.master->id);
-  if (status != nullptr && status->is_heard) return status->role == BackupMessage::Role::kDeposed;
+  if (status != nullptr && status->is_heard && !has_abdicated(bus, *myself.master))
+    return status->role == BackupMessage::Role::kDeposed;
   return myself.master->is_failed() && most_miss_master(bus);
 }
 
@@ -66,10 +85,23 @@ bool may_be_in_own_replica_set(const BusContext& bus, const Node& node) {
 }
 
 // Among copies with the same data, the one that is first by this order begins.
-auto precedence(const Roster* roster, const NodeId& id, const DataVersion& data_version,
+auto precedence(const BusContext& bus, const NodeId& id, const DataVersion& data_version,
                 bool is_master) {
+  const Roster* const roster = bus.copy.roster.get();
   const bool is_listed = roster != nullptr && contains(roster->copies(), id);
-  return std::tuple(!data_version.is_whole, !is_master, !is_listed, id);
+  const bool stands_back = bus.rules.members_vote && !is_master && !may_lead(bus, id);
+  return std::tuple(stands_back, !data_version.is_whole, !is_master, !is_listed,
+                    preference_of(bus, id), id);
+}
+
+// A master that shows a roster from before its own term has started from an old directory. It has
+// lost what it acknowledged, whatever its nodes.conf says.
+DataVersion credible_version(const BusContext& bus, const NodeId& copy, DataVersion shown) {
+  const Roster* const roster = bus.copy.roster.get();
+  if (bus.rules.members_vote && bus.settings.keeps(Safeguard::kOldDirectory) && roster != nullptr &&
+      roster->master == copy && shown.roster.epoch < roster->version.epoch)
+    shown.is_whole = false;
+  return shown;
 }
 
 }  // namespace
@@ -83,6 +115,9 @@ void Campaign::advance(BusContext& bus, Election& election, Leader& leader, bool
     election.drop_attempts();
   }
   if (!is_wanted) {
+    // The election to which this node has yielded is over, and its winner may hand over at once.
+    if (bus.rules.members_vote && bus.copy.gate.epoch == bus.copy.promise.epoch())
+      backoff_until_ms_ = kNever;
     began_ms_ = kNever;
     return waits_for_.clear();
   }
@@ -98,6 +133,7 @@ void Campaign::advance(BusContext& bus, Election& election, Leader& leader, bool
     if (!(is_ordered ? bus.is_due(backoff_until_ms_) : is_our_turn(bus))) return;
     if (own_data_version(bus).is_empty() && !is_late) return;
     begin(bus);
+    is_relay_ = !is_ordered && bus.settings.replica_no_failover;
   }
   if (stage_ == Stage::kStopsData && stands_still(bus)) {
     candidacy_.emplace(bus.myself().id, epoch_, own_data_version(bus));
@@ -140,7 +176,7 @@ bool Campaign::is_our_turn(BusContext& bus) {
   const Node& myself = bus.myself();
   const Roster* const roster = bus.copy.roster.get();
   const DataVersion own = own_data_version(bus);
-  const auto own_precedence = precedence(roster, myself.id, own, myself.is_master());
+  const auto own_precedence = precedence(bus, myself.id, own, myself.is_master());
   NodeIds newer;
   int64_t rank = 0;
   for (const auto& [id, last] : bus.copy.statuses) {
@@ -152,12 +188,14 @@ bool Campaign::is_our_turn(BusContext& bus) {
       rank++;
       if (roster == nullptr || contains(roster->copies(), id)) newer.push_back(id);
     } else if (!own.is_newer_than(theirs)) {
-      rank += precedence(roster, id, theirs, is_master) < own_precedence ? 1 : 0;
+      rank += precedence(bus, id, theirs, is_master) < own_precedence ? 1 : 0;
     }
   }
   if (!newer.empty() || (own.is_empty() && !myself.is_master()))
     waits_for_ = newer.empty() ? NodeIds{myself.master->id} : newer;
-  const int64_t delay_ms = rank == 0 ? replica_set_delay_ms(bus) : rank * turn_ms(bus) + jitter_ms_;
+  const bool relays = !myself.is_master() && bus.settings.replica_no_failover;
+  const int64_t first_ms = relays ? kRelayDelayMs : replica_set_delay_ms(bus);
+  const int64_t delay_ms = rank == 0 ? first_ms : rank * turn_ms(bus) + jitter_ms_;
   return newer.empty() && bus.is_due(std::max(began_ms_ + delay_ms, backoff_until_ms_));
 }
 
@@ -212,6 +250,7 @@ bool Campaign::has_promises(const BusContext& bus, const Roster& roster, bool is
         add_once(waits_for_, is_outdated_ ? master.id : witness);
   }
   // A master that lives must have stopped serving.
+  has_deposed_master_ |= has_master_resigned(bus);
   if (!has_answered(master.id) && !has_deposed_master_ && (is_ordered || !master.is_failed()))
     add_once(waits_for_, master.id);
   return waits_for_.empty() && candidacy_->may_win(roster);
@@ -249,7 +288,8 @@ void Campaign::take_reply(BusContext& bus, const NodeId& sender, const BackupMes
   if (message.is_granted && message.loads) {
     has_deposed_master_ |= sender == bus.myself().head().id;
   } else if (message.is_granted && message.kind == BackupMessage::Kind::kAnswer) {
-    candidacy_->take_answer(sender, message.epoch, message.data_version);
+    candidacy_->take_answer(sender, message.epoch,
+                            credible_version(bus, sender, message.data_version));
   } else if (message.is_granted) {
     candidacy_->take_allowance(sender, message.epoch);
   } else if (message.data_version.roster > own_data_version(bus).roster) {

@@ -29,6 +29,8 @@ class Campaign {
   bool wins_by_rule(uint64_t epoch) const {
     return stage_ == Stage::kVotes && epoch == epoch_ && !gives_up_;
   }
+  // Returns true if this replica may not lead, and runs only to pass its data on.
+  bool is_relay() const { return is_relay_; }
   const NodeIds& waits_for() const { return waits_for_; }
 
  private:
@@ -56,8 +58,9 @@ class Campaign {
   bool is_outdated_ = false;  // A witness knows a newer roster than this node's.
   // failover-after has passed, so the candidate does without the missing promises.
   bool gives_up_ = false;
-  bool has_deposed_master_ = false;  // The master has promised this epoch while it loads its data.
-  bool is_forced_ = false;
+  // The master has resigned, or has promised this epoch while it loads its data.
+  bool has_deposed_master_ = false;
+  bool is_forced_ = false, is_relay_ = false;
 };
 
 }  // namespace cobnut::cluster

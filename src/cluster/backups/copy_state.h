@@ -33,7 +33,13 @@ struct CopyState {
   int64_t deposed_ms = kNever;
   // This master is deposed, and a witness knows a later master of its replica set.
   bool is_outdated = false;
+  // This master is deposed, and leaves the election to the others (failover/giving_way.h).
+  bool has_resigned = false;
+  NodeId resigned_master;  // This is the master before this one, if that has resigned.
+  // This master was elected at this time only to pass its data on. It serves no client.
+  int64_t relays_since_ms = kNever;
   bool is_deposed() const { return deposed_ms != kNever; }
+  bool is_relay() const { return relays_since_ms != kNever; }
 
   // -- A replica uses this field.
   int64_t asked_out_ms = kNever;  // This replica last asked at this time to leave its replica set.

@@ -11,6 +11,9 @@
 
 namespace cobnut::cluster {
 
+// A replica reports once a second, so it counts as silent after this time.
+constexpr int64_t kReplicaSilenceMs = 1500;
+
 // Says what replication may do. A gate takes effect when nodes.conf has everything that it rests
 // on.
 struct Gate {
@@ -50,6 +53,7 @@ struct CopyInfo {
 
   uint64_t gate = 0;      // This is the number of the gate in force.
   bool is_still = false;  // The gate is closed, and the data will not change.
+  bool stalls = false;    // Replication has not run for kReplicaSilenceMs.
   // The AOF, as it is configured, can keep this trust through a crash.
   Trust offered = Trust::kNone;
   Trust secured = Trust::kNone;  // The disk has enough of the acknowledged writes for this trust.

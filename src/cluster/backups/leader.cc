@@ -1,6 +1,7 @@
 #include "cluster/backups/leader.h"
 
 #include "base/assert.h"
+#include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/state/voters.h"
@@ -33,7 +34,7 @@ std::vector<CopyList> first_lists_of_members(const BusContext& bus) {
     for (const Peer& peer : bus.failover.peers)
       if (peer.answers && !peer.report.only_votes && contains(members, peer.id))
         add_once(list.copies, peer.id);
-    std::sort(list.copies.begin(), list.copies.end());
+    raise_to_floor(bus, {}, list);
     lists.push_back(std::move(list));
   }
   return lists;
@@ -92,7 +93,10 @@ void Leader::begin_term(BusContext& bus, uint64_t epoch) {
   const Roster& last = *bus.copy.roster;
   Roster first = last.without(forgotten_nodes(bus, last)).of_winner(bus.myself().id, epoch);
   if (first.lists.empty()) return begin_anew(bus);
+  const NodeId predecessor = last.master;
   write(bus, std::move(first), true);
+  const BackupMessage* const status = last_status(bus, predecessor);
+  bus.copy.resigned_master = status != nullptr && status->has_resigned ? predecessor : NodeId();
   bus.copy.has_won_term = true;
 }
 
@@ -102,6 +106,7 @@ void Leader::begin_anew(BusContext& bus) {
   write(bus, std::move(first), true);
   bus.actions->roster->gives_up_writes = true;
   bus.copy.has_won_term = false;
+  bus.copy.relays_since_ms = kNever;
 }
 
 void Leader::write(BusContext& bus, Roster roster, bool is_first) {
@@ -118,7 +123,7 @@ void Leader::write(BusContext& bus, Roster roster, bool is_first) {
     copy.term = roster.version.epoch;
     copy.promise.follow(copy.term);
     copy.deposed_ms = kNever;
-    copy.is_outdated = copy.has_settled = false;
+    copy.is_outdated = copy.has_settled = copy.has_resigned = false;
     copy.trust = Trust::kAll;
   }
   if (std::exchange(copy.is_ruled, roster.has_backups()) != roster.has_backups() || is_first)
@@ -135,8 +140,8 @@ void Leader::write(BusContext& bus, Roster roster, bool is_first) {
 void Leader::end(BusContext& bus) {
   *this = {};
   bus.copy.term = 0;
-  bus.copy.deposed_ms = kNever;
-  bus.copy.is_outdated = false;
+  bus.copy.deposed_ms = bus.copy.relays_since_ms = kNever;
+  bus.copy.is_outdated = bus.copy.has_resigned = false;
   bus.actions->roster.reset();
 }
 
@@ -227,6 +232,7 @@ void Leader::change_roster(BusContext& bus) {
   const bool drops = std::ranges::any_of(
       last.copies, [&](const NodeId& copy) { return !contains(wanted.copies, copy); });
   if (drops && roster.lists.front().backup_count == 0) return begin_anew(bus);  // none is promised
+  // A replica that replaces a late one comes with a drop, so it never waits for a change to end.
   if (drops || roster.lists.size() == 1) write(bus, roster.with_list(std::move(wanted)), false);
 }
 
@@ -245,11 +251,14 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
   for (const PeerInfo& peer : bus.replication.copy.peers)
     if (peer.is_caught_up && is_own_replica(bus, peer) && !is_dead(bus, peer.id))
       add_once(list.copies, peer.id);
-  std::erase_if(list.copies, [&](const NodeId& copy) {
+  const auto must_go = [&](const NodeId& copy) {
     const bool is_outsider = bus.rules.roster_follows_members && !contains(list.witnesses, copy);
     return is_outsider || asks_to_go(bus, copy);
-  });
-  std::sort(list.copies.begin(), list.copies.end());
+  };
+  NodeIds former = last.copies;
+  std::erase_if(former, must_go);
+  std::erase_if(list.copies, must_go);
+  raise_to_floor(bus, former, list);
   return list;
 }
 
@@ -259,6 +268,12 @@ bool Leader::is_late(const BusContext& bus, const NodeId& copy) const {
   const auto peer = std::find_if(peers.begin(), peers.end(),
                                  [&](const PeerInfo& each) { return each.id == copy; });
   const bool is_known = peer != peers.end();
+  // A copy with a known fault gets no time to catch up, because writes would wait meanwhile.
+  const BackupMessage* const status = fresh_status(bus, copy);
+  const bool has_fault =
+      (copy == bus.copy.resigned_master && bus.since(began_ms_) < kDropAfterMs) ||
+      (status != nullptr && is_impaired(status->fitness));
+  if (has_fault && !(is_known && peer->is_caught_up)) return true;
   return is_dead(bus, copy) ||
          std::min(is_known ? peer->late_ms : kForever, bus.since(began_ms_)) >= kDropAfterMs;
 }

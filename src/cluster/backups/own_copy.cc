@@ -34,14 +34,21 @@ BackupMessage own_status(const BusContext& bus) {
                           .promise = copy.promise.epoch(),
                           .data_version = own_data_version(bus)};
   status.wants_out = wants_out(bus);
+  status.fitness = own_fitness(bus);
+  status.priority = bus.settings.failover.priority;
   if (const Node* const master = bus.myself().master) {
-    status.is_heard = bus.rules.needs_pre_vote && !has_missed(bus, *master);
+    status.is_heard =
+        bus.rules.needs_pre_vote && !has_missed(bus, *master) && !has_master_resigned(bus);
     return status;
   }
   status.role = copy.is_deposed() ? BackupMessage::Role::kDeposed
                 : copy.is_ruled   ? BackupMessage::Role::kLeader
                                   : BackupMessage::Role::kPlainMaster;
-  status.is_heard = is_heard_by_most(bus);
+  // Without a save, a deposed master can neither stand nor answer a candidate.
+  status.has_resigned =
+      copy.has_resigned || (copy.is_deposed() && status.fitness == Fitness::kCannotSave);
+  status.is_relay = copy.is_relay();
+  status.is_heard = is_heard_by_most(bus) && !status.has_resigned;
   return status;
 }
 
@@ -58,11 +65,12 @@ void OwnCopy::take_status(BusContext& bus, const NodeId& sender,
 }
 
 // A master that most others cannot hear could not be elected again. Its newer data would only keep
-// the candidate from winning.
+// the candidate from winning. The same holds for one that has resigned.
 bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message) {
   const bool is_master = bus.myself().is_master();
-  const bool takes_part =
-      is_master ? bus.copy.is_ruled && is_heard_by_most(bus) : !has_plain_master(bus);
+  const bool takes_part = is_master
+                              ? bus.copy.is_ruled && is_heard_by_most(bus) && !bus.copy.has_resigned
+                              : !has_plain_master(bus);
   if (!takes_part || !bus.can_save || (bus.is_loading && !is_master)) return false;
   const bool is_new = give_promise(bus, message.epoch);
   if (is_new) {

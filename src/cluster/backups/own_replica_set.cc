@@ -40,6 +40,10 @@ DataVersion own_data_version(const BusContext& bus) {
   return DataVersion::of(std::min(copy.trust, Trust::kBeginning), version, 0);
 }
 
+Fitness own_fitness(const BusContext& bus) {
+  return bus.can_save || !bus.rules.members_vote ? bus.replication.fitness : Fitness::kCannotSave;
+}
+
 bool stands_still(const BusContext& bus) {
   const CopyInfo& info = bus.replication.copy;
   const bool is_written = bus.copy.term == 0 || info.roster == nullptr ||
@@ -132,6 +136,29 @@ const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id) {
   const bool is_fresh =
       found != bus.copy.statuses.end() && bus.since(found->second.heard_ms) < bus.timeout_ms();
   return is_fresh ? &found->second.message : nullptr;
+}
+
+bool may_lead(const BusContext& bus, const NodeId& id) {
+  const Node* const node = bus.members.find(id.bytes());
+  return node != nullptr && !node->has(node_flag::kNoFailover);
+}
+
+// Version 0.6.0 tells no priority, so its nodes come last.
+std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id) {
+  if (!bus.rules.members_vote) return {};
+  if (id == bus.myself().id) return {is_impaired(own_fitness(bus)), bus.settings.failover.priority};
+  const BackupMessage* const status = fresh_status(bus, id);
+  if (status == nullptr || status->priority == 0) return {false, UINT32_MAX};
+  return {is_impaired(status->fitness), status->priority};
+}
+
+// The master may have won a later term since. But it serves in that only when a write quorum has
+// its first roster, and then no candidate with an earlier roster can win.
+bool has_master_resigned(const BusContext& bus) {
+  const Node* const master = bus.myself().master;
+  const BackupMessage* const status = master != nullptr ? fresh_status(bus, master->id) : nullptr;
+  return status != nullptr && status->has_resigned && bus.copy.roster != nullptr &&
+         status->epoch >= bus.copy.roster->version.epoch;
 }
 
 // A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER

@@ -11,6 +11,7 @@ namespace cobnut::cluster {
 // Returns true if this replica set has backups, or will have them as soon as it has slots.
 bool has_backup_option(const BusContext& bus);
 DataVersion own_data_version(const BusContext& bus);
+Fitness own_fitness(const BusContext& bus);
 // Returns true if replication has stopped for this node's promise, so that own_data_version() is
 // final (I29).
 bool stands_still(const BusContext& bus);
@@ -47,6 +48,12 @@ bool is_left_behind(const BusContext& bus);
 const BackupMessage* last_status(const BusContext& bus, const NodeId& id);
 // Returns the node's last status if that is younger than the node timeout, or nullptr.
 const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id);
+// Returns true if this node, or another one, holds data and may be elected without an order.
+bool may_lead(const BusContext& bus, const NodeId& id);
+// Among nodes that could take over equally well, the least by this order should.
+std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id);
+// Returns true if this replica's master has resigned from the term that these data belong to.
+bool has_master_resigned(const BusContext& bus);
 // Returns the nodes of the roster that CLUSTER FORGET has named. They will never return.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster);
 // Returns true if enough copies have said since `since_ms` that they still follow this master.

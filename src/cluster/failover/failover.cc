@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/backups/floor.h"
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/state/roles.h"
@@ -17,6 +19,10 @@ constexpr int64_t kTellWaitMs = 1000;  // A shorter wait is a normal step, and i
 // Returns the replica that should take over, or nullptr if none can. An operator who names a
 // replica gets it, even if it is never elected by itself.
 const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& request) {
+  const auto is_better = [&](const Peer& one, const Peer& other) {
+    const auto ours = preference_of(bus, one.id), theirs = preference_of(bus, other.id);
+    return ours != theirs ? ours < theirs : one.report.offset > other.report.offset;
+  };
   const Peer* best = nullptr;
   for (const Peer& peer : bus.failover.peers) {
     const Node* const node = bus.members.find(peer.id.bytes());
@@ -28,7 +34,7 @@ const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& 
         (request.port == peer.address.port || request.port == peer.address.tls_port);
     if (request.host.empty() ? node->has(node_flag::kNoFailover) || !peer.is_listed : !is_named)
       continue;
-    if (best == nullptr || peer.report.offset > best->report.offset) best = &peer;
+    if (best == nullptr || is_better(peer, *best)) best = &peer;
   }
   return best;
 }
@@ -101,9 +107,9 @@ void Failover::tick(BusContext& bus) {
   if (status_.state == GroupView::State::kOk && must_replace_unlisted_master(bus) &&
       bus.since(ordered_ms_) >= 3 * bus.settings.manual_failover_timeout_ms)
     static_cast<void>(hand_over(bus, {}));  // A later tick tries again.
+  if (const Peer* const successor = giving_way_.tick(bus)) order_takeover(bus, *successor);
 }
 
-// The order also reaches this node itself over its link, so there is one way to begin.
 Status Failover::hand_over(BusContext& bus, const admin_request::HandOver& request) {
   const Peer* const successor = successor_for(bus, request);
   if (successor == nullptr) {
@@ -112,11 +118,16 @@ Status Failover::hand_over(BusContext& bus, const admin_request::HandOver& reque
                      : "FAILOVER target HOST and PORT is not a replica that is in sync. Name it "
                        "as failover-peers does."};
   }
-  bus.note("Asking replica " + successor->label() + " to take over");
-  send_peer_message(bus, successor->link, {PeerMessage::Kind::kTakeOver});
+  order_takeover(bus, *successor);
+  return Ok{};
+}
+
+// The order also reaches this node itself over its link, so there is one way to begin.
+void Failover::order_takeover(BusContext& bus, const Peer& successor) {
+  bus.note("Asking replica " + successor.label() + " to take over");
+  send_peer_message(bus, successor.link, {PeerMessage::Kind::kTakeOver});
   ordered_ms_ = bus.now_ms;
   ordered_epoch_ = bus.myself().head().config_epoch;
-  return Ok{};
 }
 
 action::Answer Failover::carry_out(BusContext& bus, ManualFailover& manual,
@@ -165,8 +176,9 @@ void Failover::conclude(BusContext& bus, const NodeIds& unheard) {
   if (info.roster != nullptr && info.roster->version.epoch == copy.term &&
       info.gate == copy.gate.number)
     begun_term_ = copy.term;
-  const GroupStatus status = judge_group(bus, copy.term != 0 && begun_term_ == copy.term &&
-                                                  !copy.is_deposed() && !bus.failover.is_untried());
+  const GroupStatus status =
+      judge_group(bus, copy.term != 0 && begun_term_ == copy.term && !copy.is_deposed() &&
+                           !copy.is_relay() && !bus.failover.is_untried());
   const bool is_failing_over =
       bus.wants_to_lead || bus.paused_offset.has_value() ||
       (bus.since(ordered_ms_) < kOrderMs && ordered_epoch_ == bus.myself().head().config_epoch);
@@ -200,7 +212,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .knows_master = status_.state == GroupView::State::kOk,
                        .is_ready = status_.readiness == NodeReadiness::kReady,
                        .has_link = !is_master && data.link_down_ms == 0,
-                       .can_lose_one = is_master && status_.can_lose_one,
+                       .can_lose_one = is_master && status_.risk.empty(),
                        .promise = promise_as_witness(bus),
                        .history = data.history,
                        .offset = data.history_offset,
@@ -223,6 +235,12 @@ void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
     wait_began_ms_ = kForever;
     bus.warn(wait_);
   }
+  const bool goes_on_alone = status_.state == GroupView::State::kOk && bus.myself().is_master() &&
+                             floor_of(bus, bus.copy.roster->lists.back()) == 0;
+  if (std::exchange(goes_on_alone_, goes_on_alone) != goes_on_alone && goes_on_alone)
+    bus.warn(
+        "This master goes on alone if its replicas are late, and one failure can then lose "
+        "acknowledged writes. See min-backup-count");
   std::string differences;
   for (const Peer& peer : bus.failover.peers) {
     std::string names;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cluster/failover/forming.h"
+#include "cluster/failover/giving_way.h"
 #include "cluster/failover/group_status.h"
 #include "cluster/state/manual_failover.h"
 
@@ -34,10 +35,12 @@ class Failover {
   std::optional<AdminRequest> receive(BusContext& bus, const input::Received& received);
   void tick(BusContext& bus);
   Status hand_over(BusContext& bus, const admin_request::HandOver& request);
+  void order_takeover(BusContext& bus, const Peer& successor);
   PeerReport own_report(const BusContext& bus) const;
   void tell_operator(BusContext& bus, const std::string& waits_for);
 
   Forming forming_;
+  GivingWay giving_way_;
   GroupStatus status_;
   bool has_news_ = false;  // An input has come that may concern forming or the table of nodes.
   // This is the last term of this master that has taken effect in its shards.
@@ -53,6 +56,7 @@ class Failover {
   // -- These hold what the server log has said, or is about to say.
   std::string wait_, differences_;
   int64_t wait_began_ms_ = kForever;
+  bool goes_on_alone_ = false;
 };
 
 }  // namespace cobnut::cluster

@@ -6,6 +6,7 @@
 #include "cluster/failover/founder.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/risks.h"
 #include "cluster/majority.h"
 #include "cluster/state/voters.h"
 
@@ -19,7 +20,8 @@ bool may_serve(const BusContext& bus, const Node& master) {
   const BackupMessage* const status = fresh_status(bus, master.id);
   const Node* const owner = bus.slots.owner(0);
   return status != nullptr && status->role == BackupMessage::Role::kLeader && status->is_heard &&
-         status->epoch >= bus.copy.promise.epoch() && (owner == nullptr || owner == &master);
+         !status->is_relay && status->epoch >= bus.copy.promise.epoch() &&
+         (owner == nullptr || owner == &master);
 }
 
 GroupState state_of(const BusContext& bus, bool has_begun_term) {
@@ -33,33 +35,29 @@ GroupState state_of(const BusContext& bus, bool has_begun_term) {
                                                                    : GroupState::kElecting;
 }
 
+// Returns true if another member uses a master that this one has long missed. After a real failure,
+// all members miss it at about the same time.
+bool is_cut_from_master(const BusContext& bus) {
+  const Node* const master = bus.myself().master;
+  if (master == nullptr ||
+      bus.since(std::max(master->heard_ms, master->added_ms)) < bus.timeout_ms() * 3 / 2)
+    return false;
+  return std::ranges::any_of(bus.failover.peers, [&](const Peer& peer) {
+    return peer.answers && peer.report.knows_master && is_in_own_group(bus, peer);
+  });
+}
+
 // A replica stays ready through an election, because its master-port is still of use then.
 NodeReadiness readiness_in_group(const BusContext& bus, GroupState state) {
   if (state == GroupState::kRemoved) return NodeReadiness::kLeft;
   if (!bus.settings.keeps(Safeguard::kReadyInRoster)) return NodeReadiness::kReady;
   if (!bus.failover.membership.members.all_name(bus.myself().id)) return NodeReadiness::kJoining;
-  if (state == GroupState::kNoMajority || bus.is_loading) return NodeReadiness::kSyncing;
+  if (state == GroupState::kNoMajority || bus.is_loading || is_cut_from_master(bus))
+    return NodeReadiness::kSyncing;
   const bool counts = bus.myself().is_master()
                           ? state == GroupState::kOk && bus.copy.has_settled
                           : bus.settings.failover.only_votes || counts_as_copy(bus);
   return counts ? NodeReadiness::kReady : NodeReadiness::kSyncing;
-}
-
-bool is_ready_peer(const BusContext& bus, const NodeId& id) {
-  const Peer* const peer = peer_with(bus, id);
-  return peer != nullptr && peer->answers && peer->report.is_ready;
-}
-
-// Without any one member, the others must be a majority, and enough copies for an election.
-bool master_can_lose_one(const BusContext& bus) {
-  const auto count_ready = [&](const NodeIds& ids) {
-    return static_cast<size_t>(std::ranges::count_if(
-        ids, [&](const NodeId& id) { return id == bus.myself().id || is_ready_peer(bus, id); }));
-  };
-  return bus.can_save && std::ranges::all_of(bus.copy.roster->lists, [&](const CopyList& list) {
-           return count_ready(list.witnesses) > majority_of(list.witnesses.size()) &&
-                  count_ready(list.copies) > list.copies.size() - list.backups();
-         });
 }
 
 // Returns the addresses of some nodes, and their ids where another server has taken the address.
@@ -147,11 +145,7 @@ GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
   status.readiness = readiness_in_group(bus, status.state);
   if (status.state != GroupState::kOk) return status;
   status.master = bus.myself().head().id;
-  const Peer& master = *peer_with(bus, status.master);
-  status.can_lose_one = bus.myself().is_master()
-                            ? master_can_lose_one(bus)
-                            : master.answers && master.report.can_lose_one &&
-                                  status.readiness == NodeReadiness::kReady && bus.can_save;
+  status.risk = risk_of_group(bus, status.readiness == NodeReadiness::kReady);
   return status;
 }
 
@@ -205,7 +199,8 @@ GroupView group_view_of(const BusContext& bus, const GroupStatus& status, const 
   const FailoverState& state = bus.failover;
   GroupView view = {.state = status.state,
                     .epoch = bus.myself().head().config_epoch,
-                    .can_lose_one = status.can_lose_one};
+                    .can_lose_one = status.risk.empty(),
+                    .risk = status.risk};
   for (const Peer& peer : state.peers)
     view.peers.push_back(view_of_peer(bus, peer, peer.id == bus.myself().id ? own : peer.report));
   if (status.state == GroupState::kOk)

@@ -29,7 +29,8 @@ struct GroupStatus {
   GroupView::State state = GroupView::State::kForming;
   NodeId master;  // It is set only in the state kOk.
   NodeReadiness readiness = NodeReadiness::kJoining;
-  bool can_lose_one = false;
+  // It says why the group cannot lose a member now, and is empty if it can.
+  std::string risk = "This member knows no master";
 
   bool operator==(const GroupStatus&) const = default;
 };

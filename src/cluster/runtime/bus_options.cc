@@ -34,7 +34,9 @@ FailoverSettings failover_settings_of(const Options& options) {
           .replicaof = master.size() == 2
                            ? admin_request::ReplicaOf{master[0], parse_int(master[1]).value_or(0)}
                            : admin_request::ReplicaOf{},
-          .token = token};
+          .token = token,
+          .gives_way = options.failover_on_fault,
+          .priority = static_cast<uint32_t>(options.replica_priority)};
 }
 
 // Without a password, replication sends no AUTH and so acts as the default user. The bus does too.
@@ -59,6 +61,8 @@ int64_t bus_port_of(const Options& options) {
 
 BusSettings settings_of(const Options& options, int64_t bus_port) {
   Result<std::vector<Seed>> seeds = read_seeds(options.cluster_seeds);  // checked when it was set
+  // In a cluster, a floor would also stop the reads that min-replicas-to-write lets go on.
+  const bool minds_replicas = options.has_failover_group() && options.min_replicas_max_lag > 0;
   return {.announced_ip = options.cluster_announce_ip,
           .hostname = options.cluster_announce_hostname,
           .name = options.cluster_announce_human_nodename,
@@ -80,6 +84,8 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .migration_barrier = options.cluster_migration_barrier,
           .backup_count = options.backup_count,
           .async_backup_count = options.async_backup_count,
+          .min_backup_count = options.min_backup_count,
+          .min_replicas_to_write = minds_replicas ? options.min_replicas_to_write : 0,
           .failover_after_ms = options.failover_after,
           .allows_replica_migration = options.cluster_allow_replica_migration,
           .requires_full_coverage = options.cluster_require_full_coverage,

@@ -62,7 +62,10 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
                  static_cast<long long>(bus->bus_port_));
     return Error{listens.error()};
   }
-  if (options.has_failover_group()) server.cluster.group = &bus->group_;
+  if (options.has_failover_group()) {
+    server.cluster.group = &bus->group_;
+    bus->file_->keep_reserve();
+  }
   enable_cluster(server, *bus);
   bus->local_.take_role(saved ? &*saved : nullptr, options);
   return bus;
@@ -308,6 +311,7 @@ void BusThread::tick(int64_t now_ms) {
   input::Tick info = local_.info(now_ms);
   info.migrations_active = slot_migrator_.active();
   info.copy = copy_.info(now_ms);
+  if (server_.cluster.group != nullptr) info.fitness = fitness_.look(info.copy, now_ms);
   state_.tick(std::move(info));
   if (copy_.has_new_tokens()) post_job([this](Effects*) { copy_.write_tokens(); });
   sockets_.tick();

@@ -12,6 +12,7 @@
 
 #include "base/thread.h"
 #include "cluster/runtime/bus_sockets.h"
+#include "cluster/runtime/fitness_watch.h"
 #include "cluster/runtime/local_copy.h"
 #include "cluster/runtime/local_node.h"
 #include "cluster/runtime/name_lookups.h"
@@ -107,6 +108,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   SharedState state_;
   LocalNode local_;
   LocalCopy copy_;
+  FitnessWatch fitness_{server_};
   SlotMigrator slot_migrator_;
 
   // -- any thread

@@ -13,6 +13,7 @@ using Fate = BackupState::Fate;
 constexpr Bytes kTokensRecord = "tokens";
 constexpr int64_t kCaughtUpMs = 500;
 constexpr int64_t kIndeterminateAfterMs = 5000;
+constexpr int64_t kProgressMsMax = 60'000;  // the same while a needed replica makes progress
 // If the bus has not called info() for this long, this process was suspended. That time does not
 // count as lag of its replicas.
 constexpr int64_t kStoppedMs = 1000;
@@ -192,7 +193,8 @@ CopyInfo LocalCopy::info(int64_t now_ms) {
       .loads = loads,
       .slot_writes_answered = server_.backups.is_answered(slots_position_) ? slot_writes_ : 0,
       .gate = gate_.number,
-      .is_still = gate_.epoch == 0 && still_gate_ == gate_.number};
+      .is_still = gate_.epoch == 0 && still_gate_ == gate_.number,
+      .stalls = now_ms - updated_ms_ >= kReplicaSilenceMs};
   if (aof.on.load() && aof.log->is_whole() && !aof.lacks_keys.load()) {
     info.offered = aof.gates_replies.load() ? Trust::kAll : Trust::kBeginning;
     if (on_disk() >= secured_at_) secured_ = gate_.wanted;
@@ -229,6 +231,7 @@ uint64_t LocalCopy::begin_update() {
 
 void LocalCopy::end_update(uint64_t gate, std::optional<int64_t> offset, bool is_idle) {
   const MutexLock lock(mutex_);
+  updated_ms_ = monotonic_clock_ms();
   offset_ = offset;
   still_gate_ = is_idle ? gate : 0;
 }
@@ -287,6 +290,7 @@ void LocalCopy::note_peer(const replication::LinkedCopy& copy, StreamPosition en
   Peer& peer = peers_.try_emplace(id, Peer{Lag(now_ms - kCaughtUpMs)}).first->second;
   peer.is_linked = true;
   peer.behind_bytes = copy.behind_bytes;
+  peer.worked_ms = copy.worked_ms;
   peer.token = is_node_id(report.token) ? report.token : "";
   const bool counts = term_ && term_->roster->has_backups();
   const int64_t has = counts ? copy.kept : copy.applied;
@@ -341,15 +345,24 @@ bool LocalCopy::answer(StreamPosition end, int64_t now_ms) {
       answered >= term.roster_position)
     backups.gates_replies.store(false);
 
-  // With fail-on-indeterminate no, replies are sent without the backups in the end. They wait for
-  // at least a node timeout, so that a master that is cut off has stopped serving by then.
   term.lag.note(answered, end, now_ms);
-  const int64_t patience_ms =
-      std::max(kIndeterminateAfterMs, fails_on_indeterminate_ ? 0 : node_timeout_ms_);
-  const bool is_stalled = backups.gates_replies.load() && term.lag.late_ms(now_ms) >= patience_ms;
+  const int64_t late_ms = term.lag.late_ms(now_ms);
+  const bool is_stalled = backups.gates_replies.load() && late_ms >= kIndeterminateAfterMs &&
+                          late_ms >= patience_ms(answered, now_ms);
   const Fate stalled =
       fails_on_indeterminate_ || gate_.epoch == 0 ? Fate::kInDoubt : Fate::kUnbacked;
   return set_fate(is_stalled ? stalled : Fate::kWaits) || answered != before;
+}
+
+// Returns how long replies may wait. With fail-on-indeterminate no, they are then sent without the
+// backups. That takes at least a node timeout, so a master that is cut off has stopped serving.
+int64_t LocalCopy::patience_ms(StreamPosition answered, int64_t now_ms) const {
+  if (!fails_on_indeterminate_) return std::max(kIndeterminateAfterMs, node_timeout_ms_);
+  for (const auto& [id, peer] : peers_) {
+    const bool is_needed = peer.is_linked && term_->acks.of(id) <= answered;
+    if (is_needed && now_ms - peer.worked_ms < kIndeterminateAfterMs) return kProgressMsMax;
+  }
+  return kIndeterminateAfterMs;
 }
 
 // Sets what happens to replies that the backups have not acknowledged. Returns whether it changed.

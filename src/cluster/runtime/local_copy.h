@@ -88,6 +88,7 @@ class LocalCopy final : public replication::BackupHooks {
     uint64_t behind_bytes = 0;
     std::string token;
     bool is_linked = false;
+    int64_t worked_ms = 0;  // as in LinkedCopy
   };
   // The state of a master from its first roster on.
   struct Term {
@@ -110,6 +111,7 @@ class LocalCopy final : public replication::BackupHooks {
   void note_peer(const replication::LinkedCopy& copy, StreamPosition end, int64_t now_ms)
       NEEDS(mutex_);
   bool answer(StreamPosition end, int64_t now_ms) NEEDS(mutex_);
+  int64_t patience_ms(StreamPosition answered, int64_t now_ms) const NEEDS(mutex_);
   bool set_fate(BackupState::Fate fate) NEEDS(mutex_);
   StreamPosition give_up_replies();
   void tell_loops();
@@ -129,6 +131,7 @@ class LocalCopy final : public replication::BackupHooks {
   StreamPosition secured_at_ GUARDED_BY(mutex_) = 0;
   std::optional<uint64_t> offset_ GUARDED_BY(mutex_);
   int64_t reported_ms_ GUARDED_BY(mutex_) = 0;
+  int64_t updated_ms_ GUARDED_BY(mutex_) = 0;
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
   int64_t node_timeout_ms_ GUARDED_BY(mutex_) = 0;
 

@@ -169,6 +169,9 @@ input::Tick LocalNode::info(int64_t now_ms) {
     tick.history = now.id;
     tick.history_offset = tick.offset;
     tick.fingerprints = fingerprints(now_ms);
+    tick.replicas_heard = std::ranges::count_if(now.replicas, [](const ReplicaStats& replica) {
+      return !replica.has_keys() || replica.silent_ms < kReplicaSilenceMs;
+    });
   }
   if (now.link == LinkState::kNone) return tick;
   if (!link_was_up_ms_) tick.offset = 0;

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/disk_reserve.h"
 #include "base/files.h"
 #include "base/log.h"
 #include "cluster/nodes_text.h"
@@ -15,6 +16,9 @@
 
 namespace cobnut::cluster {
 namespace {
+
+constexpr off_t kVoteReserveBytes = 256 << 10;  // enough for several elections
+constexpr off_t kDiskBlockBytes = 4096;
 
 // Detects a running Redis or Valkey, which locks nodes.conf itself instead of a second file.
 bool is_locked(const std::string& path) {
@@ -55,9 +59,27 @@ Result<std::optional<ClusterView>> NodesFile::open() {
   return Saved(std::move(*view));
 }
 
+// Without the reserve, this node only votes less reliably. So a failure is no error.
+void NodesFile::fill_reserve() const {
+  if (keeps_reserve_ && lseek(lock_.get(), 0, SEEK_END) < kVoteReserveBytes &&
+      free_disk_of(lock_.get()) >= 2 * uint64_t{kVoteReserveBytes})
+    static_cast<void>(fallocate(lock_.get(), 0, 0, kVoteReserveBytes));
+}
+
+// It releases little at a time, because whatever has filled the disk may take the rest.
+bool NodesFile::release_reserve(size_t bytes) const {
+  const off_t held = lseek(lock_.get(), 0, SEEK_END);
+  const off_t left = held - static_cast<off_t>(bytes) - kDiskBlockBytes;
+  return held > 0 && ftruncate(lock_.get(), std::max<off_t>(left, 0)) == 0;
+}
+
 Status NodesFile::save(const ClusterView& view) const {
-  const int error = replace_file_durably(path_, write_nodes_conf(view));
+  const std::string text = write_nodes_conf(view);
+  int error = replace_file_durably(path_, text);
+  while ((error == ENOSPC || error == EDQUOT) && release_reserve(text.size()))
+    error = replace_file_durably(path_, text);
   if (error != 0) return Error{"cannot write " + path_ + ": " + strerror(error)};
+  fill_reserve();
   return Ok{};
 }
 

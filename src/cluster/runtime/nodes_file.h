@@ -21,14 +21,20 @@ class NodesFile {
   // Takes the lock and reads the file. Returns nullopt if it is missing or empty, so the node is
   // new.
   Result<std::optional<ClusterView>> open();
+  // Keeps some space on the disk from now on, so that this node can still vote when the disk is
+  // full. The space lies in the lock's file.
+  void keep_reserve() { keeps_reserve_ = true; }
   // Replaces the file, and returns when the new content is synced to disk.
   Status save(const ClusterView& view) const;
 
  private:
   Status lock();
+  void fill_reserve() const;
+  bool release_reserve(size_t bytes) const;
 
   const std::string path_;  // absolute
   Descriptor lock_;
+  bool keeps_reserve_ = false;
 };
 
 // Checks a start with cluster-enabled no. Returns an error if the file says that this server

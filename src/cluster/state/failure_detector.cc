@@ -56,9 +56,11 @@ void report_answer_of_master(BusContext& bus, const Node& master) {
 void suspect_silent_nodes(BusContext& bus) {
   for (const auto& entry : bus.members.others()) {
     Node& node = *entry;
-    if (node.awaited_ms == kNever || node.is_failing() || node.has(node_flag::kHandshake)) continue;
-    if (!bus.is_due(std::max(node.awaited_ms, node.heard_ms) + bus.timeout_ms())) continue;
-    bus.note("Node " + node.label() + " is unreachable");
+    if (node.is_failing() || node.has(node_flag::kHandshake)) continue;
+    const bool is_silent = node.awaited_ms != kNever &&
+                           bus.is_due(std::max(node.awaited_ms, node.heard_ms) + bus.timeout_ms());
+    if (!is_silent && !has_abdicated(bus, node)) continue;
+    bus.note("Node " + node.label() + (is_silent ? " is unreachable" : " leads no more"));
     bus.members.set_health(node, node_flag::kSuspected);
     bus.changed_view();
     count_reports(bus, node);
@@ -91,16 +93,18 @@ void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
 }
 
 // A member that has forgotten a replaced master still answers its pings, but sends it no UPDATE.
-// Such an answer must not count towards the lease.
-void take_answer(BusContext& bus, Node& node, uint64_t master_epoch) {
+// Such an answer must not count towards the lease. In a group its epoch tells that, also if it
+// comes from version 0.6.0.
+void take_answer(BusContext& bus, Node& node, const BusMessage& answer) {
   const Node& myself = bus.myself();
   const bool shows_successor =
-      bus.rules.lease_is_per_term && myself.is_master() && master_epoch > myself.config_epoch;
+      myself.is_master() && (bus.rules.lease_is_per_term ? answer.config_epoch > myself.config_epoch
+                                                         : answer.disowns && myself.has_slots());
   if (&node == myself.master && node.ping_ms != kNever) report_answer_of_master(bus, node);
   if (!shows_successor) node.answered_ping_ms = std::max(node.answered_ping_ms, node.ping_ms);
   node.awaited_ms = node.ping_ms = kNever;
   node.pong_ms = bus.now_ms;
-  if (!node.is_failing() || stays_failed(bus, node)) return;
+  if (!node.is_failing() || stays_failed(bus, node) || has_abdicated(bus, node)) return;
   bus.note("Node " + node.label() + " is reachable again");
   bus.members.set_health(node, 0);
   bus.changed_view();

@@ -13,8 +13,7 @@ void review_reports(BusContext& bus);
 // Notes whether `reporter` can reach `node`, as its gossip says.
 void take_report(BusContext& bus, const Node& reporter, Node& node, bool is_failing);
 void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id);
-// Notes that the node has answered the open ping. `master_epoch` is the epoch of its master, or its
-// own if it is a master.
-void take_answer(BusContext& bus, Node& node, uint64_t master_epoch);
+// Notes that the node has answered the open ping.
+void take_answer(BusContext& bus, Node& node, const BusMessage& answer);
 
 }  // namespace cobnut::cluster

@@ -1,5 +1,6 @@
 #include "cluster/state/handover.h"
 
+#include "cluster/backups/own_replica_set.h"
 #include "cluster/state/sending.h"
 #include "cluster/state/voters.h"
 
@@ -33,10 +34,13 @@ bool can_elect(const BusContext& bus) {
 }  // namespace
 
 const Node* best_successor(const BusContext& bus) {
+  const auto is_better = [&](const Node& one, const Node& other) {
+    const auto ours = preference_of(bus, one.id), theirs = preference_of(bus, other.id);
+    return ours != theirs ? ours < theirs : one.offset > other.offset;
+  };
   const Node* best = nullptr;
   for (const auto& node : bus.members.others())
-    if (can_inherit(bus, *node) && (best == nullptr || node->offset > best->offset))
-      best = node.get();
+    if (can_inherit(bus, *node) && (best == nullptr || is_better(*node, *best))) best = node.get();
   return best;
 }
 

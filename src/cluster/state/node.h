@@ -60,7 +60,10 @@ struct Node {
   int64_t answered_ping_ms = kNever;  // The last ping that the node has answered left at this time.
   // The node sent its last PONG at this time, to this node or to one that has gossiped about it.
   int64_t pong_ms = kNever;
-  int64_t heard_ms = kNever;   // The last byte from the node came at this time.
+  int64_t heard_ms = kNever;  // The last byte from the node came at this time.
+  // The table has the node as a master, but since this time it has spoken as a replica, or as the
+  // master of an earlier epoch.
+  int64_t denies_term_ms = kForever;
   int64_t dialed_ms = kNever;  // This node last tried to open `outbound` at this time.
   int64_t called_ms = kNever;  // The first message on `inbound` came at this time.
   // Maps each voter that cannot reach the node to the time at which it last said so.

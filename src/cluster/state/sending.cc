@@ -64,9 +64,11 @@ std::vector<Gossip> choose_gossip(BusContext& bus, size_t at_least) {
 
 Bytes with_zero(const std::string& text) { return {text.c_str(), text.size() + 1}; }
 
-Frame heartbeat(BusContext& bus, MessageType type, bool with_extensions, size_t gossip_min) {
+Frame heartbeat(BusContext& bus, MessageType type, bool with_extensions, size_t gossip_min,
+                bool disowns = false) {
   const Node& myself = bus.myself();
   BusMessage message = own_message(bus, type);
+  message.disowns = disowns;
   message.gossip = choose_gossip(bus, gossip_min);
   std::vector<Extension>& extensions = message.extensions;
   if (!myself.hostname.empty())
@@ -144,9 +146,9 @@ void ping(BusContext& bus, Node& node) {
   post(bus, node.outbound, type, heartbeat(bus, type, node.takes_extensions, kGossipMin));
 }
 
-void pong(BusContext& bus, LinkId link, bool with_extensions) {
+void pong(BusContext& bus, LinkId link, bool with_extensions, bool disowns) {
   post(bus, link, MessageType::kPong,
-       heartbeat(bus, MessageType::kPong, with_extensions, kGossipMin));
+       heartbeat(bus, MessageType::kPong, with_extensions, kGossipMin, disowns));
 }
 
 void pong_to_all(BusContext& bus) {

@@ -18,7 +18,8 @@ void broadcast(BusContext& bus, const BusMessage& message);
 // Pings the node, unless a ping is still unanswered on its link. So each PONG there answers a known
 // ping.
 void ping(BusContext& bus, Node& node);
-void pong(BusContext& bus, LinkId link, bool with_extensions);
+// `disowns` is as in BusMessage.
+void pong(BusContext& bus, LinkId link, bool with_extensions, bool disowns = false);
 void pong_to_all(BusContext& bus);
 
 }  // namespace cobnut::cluster

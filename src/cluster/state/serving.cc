@@ -38,7 +38,9 @@ bool are_all_slots_covered(const BusContext& bus) {
 bool is_member_down(const BusContext& bus) {
   if (!bus.failover.is_formed()) return !bus.failover.is_plain_replica();
   const bool is_in_minority = lacks_majority(bus) && bus.settings.keeps(Safeguard::kGroupLease);
-  return is_removed(bus) || is_in_minority || is_long_deposed(bus);
+  const bool lacks_successor =
+      bus.copy.is_relay() && bus.since(bus.copy.relays_since_ms) >= bus.timeout_ms();
+  return is_removed(bus) || is_in_minority || is_long_deposed(bus) || lacks_successor;
 }
 
 }  // namespace
@@ -162,7 +164,7 @@ action::Serve Serving::judge(BusContext& bus, bool is_down) {
   if (std::exchange(bus.is_down, is_down) != is_down) bus.changed_view();
   bound_lease(bus);
   if (bus.copy.is_deposed()) return {.is_down = is_down, .until_ms = 0, .refuses_replicas = true};
-  if (bus.failover.is_untried()) return {.is_down = is_down, .until_ms = 0};
+  if (bus.failover.is_untried() || bus.copy.is_relay()) return {.is_down = is_down, .until_ms = 0};
   return {.is_down = is_down,
           .until_ms = had_lease_ ? lease_ms_ : kForever,
           .refuses_replicas = bus.myself().lacks_data};

@@ -134,10 +134,11 @@ void pass_slots_on(BusContext& bus, Node& sender, Node* master, const BusMessage
 }
 
 // The master of this node says that it follows this node. If it shows a newer epoch, this node was
-// elected and has then started from an older nodes.conf. The others must elect anew.
+// elected and has then started from an older nodes.conf. The others must elect anew. The members of
+// a failover group see that by themselves (has_abdicated()).
 void resign(BusContext& bus, const BusMessage& message) {
   const Node& myself = bus.myself();
-  if (message.config_epoch <= myself.master->config_epoch) return;
+  if (bus.rules.members_vote || message.config_epoch <= myself.master->config_epoch) return;
   BusMessage resignation = own_message(bus, MessageType::kFail, myself.id.bytes());
   resignation.master = {};
   resignation.lacks_data = true;
@@ -230,6 +231,18 @@ void yield_slots(BusContext& bus, Node& taker, const SlotSet& slots) {
   record_loss(bus, slots);
   if (own.any()) after_loss(bus, bus.myself(), taker);
   bus.changed();
+}
+
+bool is_replaced_master(const BusContext& bus, const BusMessage& message) {
+  if (!message.master.empty()) return false;
+  const Node* const sender = bus.members.find(message.sender);
+  if (sender != nullptr && sender->has_slots()) return false;
+  bool is_replaced = bus.members.is_banned(message.sender);
+  for_each_slot(message.slots, [&](uint16_t slot) {
+    const Node* const owner = bus.slots.owner(slot);
+    is_replaced |= owner != nullptr && owner->config_epoch > message.config_epoch;
+  });
+  return is_replaced;
 }
 
 bool correct_claim(BusContext& bus, const Node& sender, LinkId link, const BusMessage& message) {

@@ -21,5 +21,8 @@ void yield_slots(BusContext& bus, Node& taker, const SlotSet& slots);
 // Sends an UPDATE for each node that owns one of the message's slots under a higher epoch. Returns
 // false if there is no such node.
 bool correct_claim(BusContext& bus, const Node& sender, LinkId link, const BusMessage& message);
+// Returns true if the sender speaks as a master, but has no slot in this table because it was
+// forgotten or replaced.
+bool is_replaced_master(const BusContext& bus, const BusMessage& message);
 
 }  // namespace cobnut::cluster

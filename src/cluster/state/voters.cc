@@ -98,8 +98,14 @@ bool is_heard_by_most(const BusContext& bus) {
   return !bus.myself().has_slots() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();
 }
 
+bool has_abdicated(const BusContext& bus, const Node& master) {
+  return bus.rules.members_vote && bus.settings.keeps(Safeguard::kFormerMaster) &&
+         master.has_slots() && master.denies_term_ms <= bus.now_ms - bus.timeout_ms();
+}
+
 bool has_missed(const BusContext& bus, const Node& master) {
-  return bus.since(std::max(master.heard_ms, master.added_ms)) >= bus.timeout_ms();
+  return bus.since(std::max(master.heard_ms, master.added_ms)) >= bus.timeout_ms() ||
+         has_abdicated(bus, master);
 }
 
 }  // namespace cobnut::cluster

@@ -42,8 +42,13 @@ int64_t confirmed_at_ms(const BusContext& bus);
 // Returns true if a majority have answered this master within the node timeout, or it has no slots.
 bool is_heard_by_most(const BusContext& bus);
 
-// Returns true if this node has heard nothing from `master` for the node timeout. Only then may it
-// vote against it, because the lease of that master may rest on an earlier answer of this node.
+// Returns true if the master of a failover group has not spoken as the master of its epoch for the
+// node timeout. It has started from an older directory, and leads no more.
+bool has_abdicated(const BusContext& bus, const Node& master);
+
+// Returns true if this node has heard nothing from `master` as a master for the node timeout. Only
+// then may it vote against it, because the lease of that master may rest on an earlier answer of
+// this node.
 bool has_missed(const BusContext& bus, const Node& master);
 
 }  // namespace cobnut::cluster

@@ -47,6 +47,7 @@ FailoverStats group_stats_of(const GroupView& view, const BackupStats& backups,
                              NodeReadiness readiness) {
   FailoverStats stats{.state = name_of(view.state),
                       .waits_for = printable(view.waits_for),
+                      .risk = printable(view.risk),
                       .epoch = view.epoch,
                       .members = view.members,
                       .majority = view.majority,

@@ -72,10 +72,10 @@ MaybeCause risk_in_group(const Symptoms& now) {
   const auto behind = peers_where(group, [](const PeerStats& peer) {
     return !peer.is_member || (peer.role != PeerRole::kVoter && !peer.is_in_sync);
   });
-  return Cause{
-      "The failover group cannot lose a member now.",
-      (behind.empty() ? "" : peers_in_words(behind, "has", "have") + " not caught up yet. ") +
-          "Stop no member until this has passed."};
+  return Cause{"The failover group cannot lose a member now.",
+               (behind.empty() ? group.risk + ". "
+                               : peers_in_words(behind, "has", "have") + " not caught up yet. ") +
+                   "Stop no member until this has passed."};
 }
 
 MaybeCause risk_in_differences(const Symptoms& now) {

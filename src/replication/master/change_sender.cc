@@ -434,7 +434,8 @@ void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
                       .applied = position_of(*acknowledged),
                       .kept = report.kept < 0 ? -1 : position_of(has),
                       .behind_bytes = backlog_.end() - std::min(has, backlog_.end()),
-                      .heard_ms = link->heard_ms()});
+                      .heard_ms = link->heard_ms(),
+                      .worked_ms = link->worked_ms()});
   }
 }
 

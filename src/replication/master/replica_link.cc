@@ -224,7 +224,7 @@ void ReplicaLink::refuse_request(std::span<const Bytes> argv) {
   bad_input_ = "it sent a command";
 }
 
-// "ACK offset [FACK offset-on-disk]", and perhaps a CopyReport.
+// "ACK offset [FACK offset-on-disk] [WORKS 1]", and perhaps a CopyReport.
 void ReplicaLink::acknowledge(std::span<const Bytes> argv) {
   if (state_ < State::kConfirms) return;  // it cannot have the snapshot yet
   report_.token.clear();
@@ -237,6 +237,8 @@ void ReplicaLink::acknowledge(std::span<const Bytes> argv) {
     const uint64_t offset = std::min(*told, reader_->at());
     if (is("ack")) acknowledged_ = std::max(acknowledged_.value_or(0), offset);
     if (is("fack")) on_disk_ = std::max(on_disk_, offset);
+    if (is("works") || (is("kept") && std::cmp_greater(offset, report_.kept)))
+      worked_ms_ = heard_ms_;
     if (is("kept")) report_.kept = std::max(report_.kept, static_cast<int64_t>(offset));
   }
   if (state_ == State::kConfirms) {

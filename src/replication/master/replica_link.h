@@ -106,6 +106,7 @@ class ReplicaLink final : private Stream::Owner {
   uint64_t on_disk() const { return on_disk_; }
   const CopyReport& report() const { return report_; }
   int64_t heard_ms() const { return heard_ms_; }
+  int64_t worked_ms() const { return worked_ms_; }  // as in LinkedCopy
   int64_t silent_ms() const { return monotonic_clock_ms() - heard_ms_; }
   // Returns whether the link was closed because the replica's lag exceeded a backlog limit.
   bool was_too_slow() const { return was_too_slow_; }
@@ -154,6 +155,7 @@ class ReplicaLink final : private Stream::Owner {
   CopyReport report_;
   uint64_t wrote_ = 0;                   // total bytes written to the socket
   int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic times of the last read and the last write
+  int64_t worked_ms_ = 0;
   char in_[kRoom];
   size_t in_size_ = 0;
   // Why the replica's input forces the link to close, or empty if it is valid.

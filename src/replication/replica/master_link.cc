@@ -108,8 +108,17 @@ void MasterLink::tick(int64_t now_ms) {
   told_ms_ = now_ms;
   if (stage_ == Stage::kLoading) return socket_->send("\n");
   if (stage_ == Stage::kAwaitsRoom) return ask(Stage::kLogBytes);
-  if (stage_ == Stage::kStream) send_ack(home_.applier().offset());
+  if (stage_ == Stage::kStream) send_ack(home_.applier().offset(), is_amid_change());
   apply_more();
+}
+
+// Returns whether this replica applies a change now, or has received more of an incomplete one
+// since the last call. Its offset shows no progress then.
+bool MasterLink::is_amid_change() {
+  const bool has_received = std::exchange(last_received_, stream_.received()) != stream_.received();
+  const bool waits = next_part_ || home_.is_log_full() || !home_.may_apply();
+  return !home_.applier().is_idle() ||
+         (has_received && !waits && stream_.received() > home_.applier().offset());
 }
 
 void MasterLink::leave_stream() {
@@ -342,7 +351,7 @@ void MasterLink::begin_stream(int64_t offset) {
   send_ack(offset);
 }
 
-void MasterLink::send_ack(int64_t offset) {
+void MasterLink::send_ack(int64_t offset, bool works) {
   if (socket_ == nullptr) return;
   if (BackupHooks* const hooks = home_.backup_hooks()) reported_ = hooks->report();
   if (home_.aof().on.load()) home_.aof().log->write_now();  // W10
@@ -353,6 +362,7 @@ void MasterLink::send_ack(int64_t offset) {
   if (on_disk != 0) argv.insert(argv.end(), {"FACK", stored});
   if (!reported_.node.empty()) argv.insert(argv.end(), {"NODE", reported_.node});
   if (reported_.kept >= 0) argv.insert(argv.end(), {"KEPT", kept});
+  if (reported_.kept >= 0 && works) argv.insert(argv.end(), {"WORKS", "1"});
   if (!reported_.token.empty()) argv.insert(argv.end(), {"TOKEN", reported_.token});
   socket_->send(encode_request(argv));
 }

@@ -150,7 +150,8 @@ class MasterLink final : private PeerSocket::Owner {
   void ask(Stage stage);
   void send(std::initializer_list<Bytes> argv);
   void send_psync();
-  void send_ack(int64_t offset);
+  bool is_amid_change();
+  void send_ack(int64_t offset, bool works = false);
   void note_log();
   void begin_reports();
   int64_t offset_on_disk();
@@ -209,6 +210,7 @@ class MasterLink final : private PeerSocket::Owner {
   int64_t on_disk_ = 0;  // replication offset up to which the AOF is on disk, or 0 if unknown
   int64_t awaited_on_disk_ = 0;  // the last offset that the master has asked for
   CopyReport reported_;
+  int64_t last_received_ = 0;    // the end of the stream at the last periodic ACK
   bool is_gated_ = false;        // whether BackupHooks::may_follow() forbids connecting
   bool waits_for_disk_ = false;  // whether the warning about the unwritable AOF has been logged
 

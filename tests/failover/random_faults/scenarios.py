@@ -11,6 +11,7 @@ from tests.harness.backups.transactions import Step
 from tests.harness.marks import Scenario, entry, long
 from tests.harness.runner import Counts
 
+from . import lags
 from .clients import LEDGERS, Clients, OwnPortCaller
 from .hosts import DROPPED, Hosts
 from .rounds import Plan, Rounds
@@ -78,4 +79,5 @@ def check_finds_stale_read(group: Hosts) -> None:
         clients.check()
 
 
-SCENARIOS: list[Scenario] = [random_faults, random_faults_with_store, check_finds_lost_write, check_finds_stale_read]
+SCENARIOS: list[Scenario] = [random_faults, random_faults_with_store, check_finds_lost_write, check_finds_stale_read,
+                             *lags.SCENARIOS]

@@ -1,0 +1,164 @@
+#include "cluster/failover/giving_way.h"
+
+#include "cluster/backups/floor.h"
+#include "cluster/backups/own_replica_set.h"
+#include "cluster/failover/peer_links.h"
+#include "cluster/majority.h"
+
+namespace cobnut::cluster {
+namespace {
+
+// A fault that comes this soon after an election may have come with the role.
+constexpr int64_t kShortTermMs = 60'000;
+constexpr int64_t kShortTermsMax = 4;  // The patience grows fourfold with each.
+constexpr int64_t kHandoverMs = 400;
+constexpr int64_t kStandAgainTurns = 3;
+constexpr int64_t kOrderAgainMs = 100;
+
+struct Impairment {
+  Bytes why;  // It is empty if the master can serve.
+  int64_t patience_ms = 0;
+};
+
+// Returns the status of another member that still follows this master, or nullptr.
+const BackupMessage* status_of_follower(const BusContext& bus, const NodeId& id) {
+  const BackupMessage* const status = fresh_status(bus, id);
+  const bool follows = status != nullptr && status->role == BackupMessage::Role::kReplica &&
+                       status->promise <= bus.copy.term;
+  return follows ? status : nullptr;
+}
+
+NodeIds fit_replicas(const BusContext& bus) {
+  NodeIds replicas = members_with_data(bus, bus.copy.roster->lists.back());
+  std::erase_if(replicas, [&](const NodeId& id) {
+    const BackupMessage* const status = status_of_follower(bus, id);
+    return status == nullptr || status->fitness != Fitness::kFit;
+  });
+  return replicas;
+}
+
+// The replicas use the port of clients, and send an ACK each second.
+bool do_most_miss_port(const BusContext& bus) {
+  const size_t majority = majority_of(bus.copy.roster->lists.back().witnesses.size());
+  return fit_replicas(bus).size() >= bus.replication.replicas_heard + majority;
+}
+
+// The runtime has already waited before it reports a disk that hangs, or a busy shard.
+Impairment impairment_of(const BusContext& bus) {
+  const Fitness fitness = bus.replication.fitness;
+  if (fitness == Fitness::kRefusesWrites) return {describe_impairment(fitness), bus.timeout_ms()};
+  if (is_impaired(fitness)) return {describe_impairment(fitness), 0};
+  if (fitness == Fitness::kFit && do_most_miss_port(bus)) {
+    return {"hears no replica on its port for clients",
+            std::max(bus.timeout_ms() - kReplicaSilenceMs, kReplicaSilenceMs)};
+  }
+  return {};
+}
+
+bool can_elect_without_master(const BusContext& bus, const CopyList& list) {
+  NodeIds voters = list.witnesses;
+  std::erase_if(voters, [&](const NodeId& id) {
+    const BackupMessage* const status = status_of_follower(bus, id);
+    return status == nullptr || status->fitness == Fitness::kCannotSave;
+  });
+  const auto whole = static_cast<size_t>(std::ranges::count_if(voters, [&](const NodeId& id) {
+    return contains(list.copies, id) && status_of_follower(bus, id)->data_version.is_whole;
+  }));
+  return list.are_most_witnesses(voters) && whole >= list.copies.size() - list.backups();
+}
+
+// The successor must be fit, and so must the backups without which it acknowledges nothing.
+bool can_be_replaced(const BusContext& bus) {
+  const std::vector<CopyList>& lists = bus.copy.roster->lists;
+  const NodeIds fit = fit_replicas(bus);
+  const auto can_elect = [&](const CopyList& list) { return can_elect_without_master(bus, list); };
+  return fit.size() > floor_of(bus, lists.back()) && std::ranges::all_of(lists, can_elect) &&
+         std::ranges::any_of(fit, [&](const NodeId& id) { return may_lead(bus, id); });
+}
+
+// Returns the best replica that has caught up and could serve, or nullptr.
+const Peer* fit_successor(const BusContext& bus, const NodeId& left_out) {
+  const Peer* best = nullptr;
+  for (const PeerInfo& replica : bus.replication.copy.peers) {
+    const Peer* const peer = peer_with(bus, replica.id);
+    const BackupMessage* const status = fresh_status(bus, replica.id);
+    if (!replica.is_caught_up || replica.id == left_out || !may_lead(bus, replica.id)) continue;
+    if (peer == nullptr || !peer->answers || !peer->report.is_ready) continue;
+    if (status == nullptr || is_impaired(status->fitness)) continue;
+    if (best == nullptr || preference_of(bus, peer->id) < preference_of(bus, best->id)) best = peer;
+  }
+  return best;
+}
+
+}  // namespace
+
+const Peer* GivingWay::tick(BusContext& bus) {
+  CopyState& copy = bus.copy;
+  if (std::exchange(term_, copy.term) != copy.term) {
+    term_began_ms_ = bus.now_ms;
+    impaired_ms_ = began_ms_ = kForever;
+    has_told_of_delay_ = false;
+  }
+  if (copy.has_resigned && bus.since(copy.deposed_ms) >= kStandAgainTurns * turn_ms(bus)) {
+    bus.warn("No replica has taken over, so this master stands for election again");
+    copy.has_resigned = false;
+  }
+  if (copy.is_relay()) return tick_relay(bus);
+  const bool leads = bus.myself().has_slots() && copy.term != 0 && !copy.is_deposed();
+  const bool is_on = bus.settings.failover.gives_way && bus.settings.keeps(Safeguard::kGivingWay);
+  return leads && is_on ? tick_impaired(bus) : nullptr;
+}
+
+const Peer* GivingWay::tick_relay(BusContext& bus) {
+  if (!bus.settings.replica_no_failover) {  // The operator now lets it lead.
+    bus.copy.relays_since_ms = kNever;
+    return nullptr;
+  }
+  if (bus.paused_offset || bus.since(ordered_ms_) < kOrderAgainMs) return nullptr;
+  // A master that has just resigned may look fit, as when its port is blocked.
+  const bool is_early = bus.since(bus.copy.relays_since_ms) < bus.timeout_ms();
+  const Peer* const successor = fit_successor(bus, is_early ? bus.copy.resigned_master : NodeId());
+  if (successor != nullptr) ordered_ms_ = bus.now_ms;
+  return successor;
+}
+
+const Peer* GivingWay::tick_impaired(BusContext& bus) {
+  const Impairment impairment = impairment_of(bus);
+  if (impairment.why.empty()) {
+    impaired_ms_ = began_ms_ = kForever;
+    return nullptr;
+  }
+  if (impaired_ms_ == kForever) impaired_ms_ = bus.now_ms;
+  if (impaired_ms_ - term_began_ms_ >= kShortTermMs) short_terms_ = 0;
+  if (began_ms_ == kForever) {
+    if (bus.since(impaired_ms_) < impairment.patience_ms || !can_be_replaced(bus)) return nullptr;
+    if (must_back_off(bus, impairment.why)) return nullptr;
+    bus.warn("This master " + std::string(impairment.why) + ", so it gives way to a replica");
+    began_ms_ = bus.now_ms;
+    if (impaired_ms_ - term_began_ms_ < kShortTermMs)
+      short_terms_ = std::min(short_terms_ + 1, kShortTermsMax);
+    // A handover needs the shards, the stream and a promise on disk.
+    const bool can_hand_over = bus.replication.fitness == Fitness::kRefusesWrites && bus.can_save;
+    if (const Peer* const successor = can_hand_over ? fit_successor(bus, {}) : nullptr)
+      return successor;
+  } else if (!bus.is_due(began_ms_ + kHandoverMs)) {
+    return nullptr;
+  }
+  depose(bus, "it gives way");
+  bus.copy.has_resigned = true;
+  return nullptr;
+}
+
+bool GivingWay::must_back_off(BusContext& bus, Bytes why) {
+  if (short_terms_ == 0 || !bus.settings.keeps(Safeguard::kBackOff)) return false;
+  const int64_t delay_ms = bus.timeout_ms() << (2 * short_terms_);
+  if (!std::exchange(has_told_of_delay_, true)) {
+    bus.warn("This master " + std::string(why) +
+             ". It has also given way early in its last term, so the fault may follow the role. It "
+             "waits " +
+             std::to_string(delay_ms / 1000) + " s before it gives way again");
+  }
+  return bus.since(impaired_ms_) < delay_ms;
+}
+
+}  // namespace cobnut::cluster
