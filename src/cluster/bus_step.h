@@ -110,6 +110,8 @@ struct Tick {
 // Reports that a connection that Actions::connects asked for is now open.
 struct Connected {
   LinkId link;
+  std::string ip =
+      {};  // If the link has dialed a name in failover-peers, it leads to this address.
 };
 // Reports that another node has opened a link. `link` comes from BusState::new_link_id().
 struct Accepted {

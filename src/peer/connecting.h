@@ -16,7 +16,9 @@ class Connecting {
   // Called on `home` with the socket, or with the reason why there is none.
   using Done = std::function<void(Result<int>)>;
 
-  static std::unique_ptr<Connecting> begin(ConnectOptions to, Mailbox& home, Done done);
+  // If there are `addresses`, they are tried in place of the host, and nothing is looked up.
+  static std::unique_ptr<Connecting> begin(ConnectOptions to, Mailbox& home, Done done,
+                                           std::vector<std::string> addresses = {});
   // From here on `done` is not called any more. On the thread of `home`.
   ~Connecting();
   Connecting(const Connecting&) = delete;

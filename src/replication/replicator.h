@@ -131,6 +131,7 @@ class Replicator final : public Replication,
   Loop& loop() override { return loop_; }
   Mailbox& mailbox() override { return *this; }
   std::shared_ptr<const TlsContext> tls() override { return server_.tls.get().replication; }
+  std::string host_to_dial(const MasterLink::Master& master) override;
   Clients& clients() override { return server_.clients; }
   const AppendOnlyLogState& aof() override { return server_.aof; }
   ReplicationCounts& counts() override { return server_.replication.counts; }

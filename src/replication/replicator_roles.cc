@@ -11,6 +11,7 @@
 #include "replication/replicator.h"
 #include "server_state/archive.h"
 #include "server_state/client_dismissal.h"
+#include "server_state/failover_group.h"
 
 namespace cobnut::replication {
 
@@ -76,6 +77,14 @@ std::optional<MasterLink::Master> Replicator::followed() const {
   if (stats_.link == LinkState::kNone) return std::nullopt;
   return MasterLink::Master{
       .host = stats_.master_host, .port = stats_.master_port, .id = stats_.master_id};
+}
+
+std::string Replicator::host_to_dial(const MasterLink::Master& master) {
+  if (server_.cluster.group == nullptr) return master.host;
+  const FailoverGroup::View view = server_.cluster.group->view();
+  for (const PeerView& peer : view->peers)
+    if (peer.id == master.id && peer.host == master.host) return peer.host_to_dial();
+  return master.host;
 }
 
 void Replicator::show_link_down() {

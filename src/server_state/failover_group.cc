@@ -10,6 +10,15 @@ const PeerView* GroupView::myself() const {
   return found == peers.end() ? nullptr : &*found;
 }
 
+const PeerView* GroupView::peer_with(const std::string& id) const {
+  const PeerView* newest = nullptr;
+  for (const PeerView& peer : peers) {
+    if (id.empty() || peer.id != id) continue;
+    if (newest == nullptr || peer.silent_ms < newest->silent_ms) newest = &peer;
+  }
+  return newest;
+}
+
 const char* name_of(GroupView::State state) {
   constexpr const char* kNames[] = {"forming", "plain-replica", "electing",
                                     "ok",      "no-majority",   "removed"};

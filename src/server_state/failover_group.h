@@ -34,6 +34,13 @@ struct PeerView {
   // The settings in which it differs from this member, such as "users" or "maxmemory".
   std::vector<std::string> differences;
 
+  // The address at which the entry has last answered on the bus. It is empty if `host` is an
+  // address, or has not answered yet.
+  std::string ip;
+  uint16_t bus_port = 0;
+
+  // Members connect to this. TLS and the replies to clients use `host`.
+  const std::string& host_to_dial() const { return ip.empty() ? host : ip; }
   uint16_t port_for(bool tls) const { return client_port(port, tls_port, tls); }
 };
 
@@ -62,6 +69,8 @@ struct GroupView {
 
   const PeerView* master_peer() const { return master ? &peers[*master] : nullptr; }
   const PeerView* myself() const;  // Returns nullptr until this server has found its own entry.
+  // Returns the entry at which this node has last answered, or nullptr.
+  const PeerView* peer_with(const std::string& id) const;
   bool is_master() const { return master && peers[*master].is_myself; }
   bool is_cut_off() const { return state == State::kNoMajority || state == State::kRemoved; }
 };

@@ -51,8 +51,7 @@ std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) 
   if (const auto* received = std::get_if<input::Received>(&input)) return receive(bus, *received);
   has_news_ = true;
   if (std::holds_alternative<input::Tick>(input)) tick(bus);
-  if (const auto* opened = std::get_if<input::Connected>(&input))
-    peer_link_connected(bus, opened->link);
+  if (const auto* opened = std::get_if<input::Connected>(&input)) peer_link_connected(bus, *opened);
   if (const auto* closed = std::get_if<input::Closed>(&input)) peer_link_closed(bus, closed->link);
   if (const auto* start = std::get_if<input::Start>(&input)) {
     bus.failover.is_restored = start->is_snapshot;

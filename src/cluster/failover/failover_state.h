@@ -20,6 +20,7 @@ struct Peer {
   // -- These describe the link to the entry, which carries only peer messages.
   LinkId link = 0;  // It is 0 if there is no link.
   bool is_connected = false;
+  std::string link_ip;          // If the entry is a name, the link leads to this address.
   bool is_asked = false;        // A question is unanswered.
   bool answers = false;         // `report` has come over the present link.
   bool was_tried = false;       // It has answered once, or a link to it has failed.
@@ -31,6 +32,7 @@ struct Peer {
   NodeId id;
   NodeId master;  // The peer follows this node. A master has its own id here.
   NodeAddress address;
+  std::string ip;  // This is `link_ip` of that answer. All other connections to the entry use it.
   PeerReport report;
 
   std::string label() const { return entry.host + ":" + std::to_string(entry.port); }
@@ -58,6 +60,12 @@ struct FailoverState {
   bool is_formed() const { return membership.is_formed(); }
   // Returns true if this node has founded its group, and its first roster is not settled yet.
   bool is_untried() const { return membership.stage == MembershipRecord::Stage::kFounded; }
+  // Returns the address at which the name in `address` has last answered, or an empty text.
+  std::string ip_of(const NodeAddress& address) const {
+    for (const Peer& peer : peers)
+      if (peer.is_at(address)) return peer.ip;
+    return {};
+  }
   bool is_plain_replica() const { return replicaof && obeys_replicaof; }
 };
 

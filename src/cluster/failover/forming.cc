@@ -9,6 +9,7 @@
 #include "cluster/failover/group_status.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/majority.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/roles.h"
 
@@ -99,6 +100,21 @@ const Peer* peer_of_successor_group(const BusContext& bus) {
   return nullptr;
 }
 
+// A wrong name may lead to another group for a moment, and joining that would last. So a group that
+// lists none of this node's entries counts only if a majority of these entries lead to it.
+bool may_be_foreign(const BusContext& bus, const Peer& member) {
+  const std::vector<Seed>& listed = bus.settings.failover.peers;
+  const std::string theirs = "," + member.report.peers;
+  const auto is_shared = [&](const Seed& entry) {
+    return theirs.find("," + entry_text(entry) + ",") != std::string::npos;
+  };
+  const auto leads_there = [&](const Peer& peer) {
+    return peer.answers && peer.report.membership.is_in(member.report.membership.group);
+  };
+  const auto leading = static_cast<size_t>(std::ranges::count_if(bus.failover.peers, leads_there));
+  return std::ranges::none_of(listed, is_shared) && leading < majority_of(listed.size());
+}
+
 // Returns the peer through which this node would join a group, or nullptr if none is in a group.
 const Peer* peer_in_group(const BusContext& bus) {
   const auto rank = [&](const Peer& peer) {
@@ -111,6 +127,7 @@ const Peer* peer_in_group(const BusContext& bus) {
     // A report of this node itself may be older than its leaving.
     const bool is_other = !peer.is_at(bus.myself().address) && peer.id != bus.myself().id;
     if (!is_other || !peer.answers || !peer.report.membership.is_formed()) continue;
+    if (may_be_foreign(bus, peer)) continue;
     if (best == nullptr || rank(peer) > rank(*best)) best = &peer;
   }
   return best;

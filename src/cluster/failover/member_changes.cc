@@ -13,11 +13,19 @@
 namespace cobnut::cluster {
 namespace {
 
+// Returns true if another server answers at the entry of this node.
+bool is_entry_taken(const BusContext& bus, const Node& node) {
+  return std::ranges::any_of(bus.failover.peers, [&](const Peer& peer) {
+    return peer.is_at(node.address) && peer.answers && peer.id != node.id;
+  });
+}
+
 // A node keeps its address when another one takes its place there. So the master can tell whom the
 // newcomer replaces. The flag kNoAddress only stops the attempts to connect.
 void place_at(BusContext& bus, Node& node, const Peer& peer) {
   node.only_votes = peer.report.only_votes;
-  if (node.is_connected && !peer.is_at(node.address)) return;  // Two entries lead to this node.
+  if (node.is_connected && !peer.is_at(node.address) && !is_entry_taken(bus, node))
+    return;  // Two entries lead to this node.
   if (node.address == peer.address && !node.has(node_flag::kNoAddress)) return;
   if (&node != &bus.myself()) {
     bus.note("Node " + node.label() + " is at " + peer.label());

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/state/links.h"
 #include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
@@ -26,6 +27,19 @@ void dial_peer(BusContext& bus, Peer& peer) {
   peer.link = ++bus.last_link;
   peer.attempt_ms = bus.now_ms;
   bus.actions->connects.push_back({peer.link, peer.entry.host, peer.entry.bus_port});
+}
+
+// The links to the nodes at an entry follow the link of the entry to its new address.
+void take_link_address(BusContext& bus, Peer& peer) {
+  if (peer.ip == peer.link_ip) return;
+  bus.has_changed = true;
+  if (std::exchange(peer.ip, peer.link_ip).empty()) return;
+  for (const auto& node : bus.members.others()) {
+    if (!peer.is_at(node->address)) continue;
+    close_link(bus, node->outbound);
+    node->dialed_ms = kNever;
+    bus.tick_at(bus.now_ms);
+  }
 }
 
 }  // namespace
@@ -80,9 +94,10 @@ void maintain_peer_links(BusContext& bus, bool is_urgent) {
   }
 }
 
-void peer_link_connected(BusContext& bus, LinkId link) {
-  Peer* const peer = peer_at(bus, link);
+void peer_link_connected(BusContext& bus, const input::Connected& opened) {
+  Peer* const peer = peer_at(bus, opened.link);
   if (peer == nullptr) return;
+  peer->link_ip = opened.ip;
   peer->is_connected = true;
   ask_peer(bus, *peer);
 }
@@ -111,6 +126,7 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
   peer->address = {.ip = peer->entry.host, .bus_port = peer->entry.bus_port};
   peer->address.set_ports(bus.settings.has_tls, peer->entry.port, header.other_port);
   peer->report = std::move(report);
+  take_link_address(bus, *peer);
 }
 
 void send_peer_message(BusContext& bus, LinkId link, const PeerMessage& message) {

@@ -20,7 +20,7 @@ Seed entry_of(const BusContext& bus, const NodeAddress& address);
 void maintain_peer_links(BusContext& bus, bool is_urgent);
 
 // These three ignore the inputs of other links.
-void peer_link_connected(BusContext& bus, LinkId link);
+void peer_link_connected(BusContext& bus, const input::Connected& opened);
 void peer_link_closed(BusContext& bus, LinkId link);
 void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, PeerReport report);
 

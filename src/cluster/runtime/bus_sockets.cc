@@ -99,22 +99,36 @@ bool BusSockets::may_warn() {
 void BusSockets::connect(const action::Connect& to) {
   const ConnectOptions place{to.ip, to.bus_port, rules_.source_address, kLookupConnectMs};
   if (is_address(to.ip)) return add_outgoing(to, begin_connecting(place));
-  if (const auto late = late_addresses_.extract(to.ip)) {
-    return add_outgoing(to, begin_connecting({late.mapped(), to.bus_port, rules_.source_address,
-                                              kLookupConnectMs}));
-  }
+  std::vector<std::string> known = addresses_.addresses_to_dial(to.ip);
+  if (known.size() == 1) return connect_by_name(to, known.front());
+  if (const auto late = late_addresses_.extract(to.ip); late && known.empty())
+    return connect_by_name(to, late.mapped());
   if (lookups_.size() == kLookupsMax)
     return add_outgoing(to, Error{"too many DNS lookups are pending"});
   const auto done = [this, to](Result<int> fd) {
     Lookup& lookup = lookups_.at(to.link);
     lookup.has_ended = true;
-    if (lookup.is_wanted) return add_outgoing(to, std::move(fd));
+    const std::string ip = fd.ok() ? ip_of(peer_of(*fd, false).address) : "";
+    if (lookup.is_wanted) return add_named(to, std::move(fd), ip);
     if (!fd.ok()) return;
-    const std::string ip = ip_of(peer_of(*fd, false).address);
     if (!ip.empty() && late_addresses_.size() < kLookupsMax) late_addresses_.emplace(to.ip, ip);
     ::close(*fd);
   };
-  lookups_[to.link].connecting = Connecting::begin(place, mailbox_, done);
+  lookups_[to.link].connecting = Connecting::begin(place, mailbox_, done, std::move(known));
+}
+
+void BusSockets::connect_by_name(const action::Connect& to, const std::string& ip) {
+  add_named(to, begin_connecting({ip, to.bus_port, rules_.source_address, kLookupConnectMs}), ip);
+}
+
+void BusSockets::add_named(const action::Connect& to, Result<int> fd, const std::string& ip) {
+  add_outgoing(to, std::move(fd));
+  if (find(to.link) != nullptr) addresses_.add_link(to, ip);
+}
+
+void BusSockets::follow_names(const GroupView& view) {
+  for (const LinkId id : addresses_.follow(view, monotonic_clock_ms()))
+    fail(id, "its name has another address");
 }
 
 void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
@@ -157,7 +171,8 @@ void BusSockets::fail(LinkId id, const char* why) {
 void BusSockets::on_connected(BusLink& link) {
   login_deadlines_ms_.erase(link.id());
   stats_changed_ = true;
-  if (link.is_outgoing()) return state_.step(input::Connected{link.id()});
+  if (link.is_outgoing())
+    return state_.step(input::Connected{link.id(), addresses_.address_of(link.id())});
   silent_.erase(link.id());
   tell_accepted(link.id(), link.login()->ends());
 }
@@ -184,6 +199,7 @@ void BusSockets::on_closed(BusLink& link) {
   const LinkId id = link.id();
   silent_.erase(id);
   login_deadlines_ms_.erase(id);
+  addresses_.remove_link(id);
   links_.erase(id);
 }
 

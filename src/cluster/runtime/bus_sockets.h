@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "clients/channels.h"
+#include "cluster/runtime/address_table.h"
 #include "cluster/runtime/bus_link.h"
 #include "cluster/runtime/bus_options.h"
 #include "cluster/runtime/login_guard.h"
@@ -45,6 +46,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   void set_rules(LinkRules rules) { rules_ = std::move(rules); }
 
   void connect(const action::Connect& to);
+  void follow_names(const GroupView& view);  // closes the links whose names have moved
   void close(LinkId id);
   void fail(LinkId id, const char* why);  // closes it, and tells the state
   void send(std::span<const action::Send> sends);
@@ -71,6 +73,8 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
 
   void close_oldest_silent();
   void add_outgoing(const action::Connect& to, Result<int> fd);
+  void connect_by_name(const action::Connect& to, const std::string& ip);
+  void add_named(const action::Connect& to, Result<int> fd, const std::string& ip);
   void add(LinkId id, const ConnectedSocket& socket, bool is_outgoing,
            std::unique_ptr<BusLogin> login);
   void tell_accepted(LinkId id, const SocketAddresses& ends);
@@ -95,6 +99,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   // handshakes or strangers. They make room for newer links.
   std::set<LinkId> silent_;
   std::map<LinkId, int64_t> login_deadlines_ms_;  // for the links that await their login
+  AddressTable addresses_;
   std::map<LinkId, Lookup> lookups_;
   // The results of lookups that ended after their link was given up, by name. Each serves one later
   // link, so a node still connects while DNS is slower than the node timeout.

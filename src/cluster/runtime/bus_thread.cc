@@ -333,6 +333,7 @@ void BusThread::perform_at_once(const Actions& actions) {
   for (const action::Log& line : actions.logs) write_log(line);
   if (!actions.refusal.empty()) end_process(actions.refusal);
   if (actions.group) group_.publish(actions.group);
+  if (actions.group) sockets_.follow_names(*actions.group);
   if (actions.backups) server_.backups.set_stats(*actions.backups);
   if (actions.readiness) server_.cluster.readiness.store(*actions.readiness);
   if (actions.master_answer) replicator_.master_answered(*actions.master_answer);

@@ -22,7 +22,10 @@ void dial(BusContext& bus, Node& node) {
   node.outbound = ++bus.last_link;
   node.dialed_ms = bus.now_ms;
   bus.links[node.outbound].node = &node;
-  bus.actions->connects.push_back({node.outbound, node.address.ip, node.address.bus_port});
+  action::Connect to = {node.outbound, node.address.ip, node.address.bus_port};
+  if (std::string ip = bus.failover.ip_of(node.address); !ip.empty())
+    to.seed_host = std::exchange(to.ip, std::move(ip));
+  bus.actions->connects.push_back(std::move(to));
 }
 
 // The fault may be the link's, so a new link gets its chance before the node is suspected.

@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "base/log.h"
@@ -41,9 +40,9 @@ bool Route::leads_to(const PeerView& peer) const {
 }
 
 void Route::follow(const GroupView& view) {
-  const auto peer =
-      std::ranges::find_if(view.peers, [this](const PeerView& each) { return leads_to(each); });
-  if (peer != view.peers.end()) {
+  const PeerView* const peer = view.peer_with(master_.id);
+  if (peer != nullptr && leads_to(*peer)) {
+    if (peer->host_to_dial() != master_.host_to_dial()) is_address_good_ = false;
     master_ = *peer;
   } else {
     master_.is_reachable = false;
@@ -61,7 +60,7 @@ ConnectOptions Route::way_to(const std::string& host) const {
 bool Route::prepare() {
   if (!is_address_good_ && probe_ == nullptr && master_.master_port != 0 &&
       parts_.loop.now_ms() >= retry_ms_) {
-    probe_ = Connecting::begin(way_to(master_.host), parts_.mailbox,
+    probe_ = Connecting::begin(way_to(master_.host_to_dial()), parts_.mailbox,
                                [this](Result<int> socket) { on_probed(std::move(socket)); });
   }
   return is_address_good_;

@@ -96,6 +96,11 @@ void MasterLink::tick(int64_t now_ms) {
     retry_ms_ = now_ms;
     return;
   }
+  if (stage_ <= Stage::kPing && home_.host_to_dial(master_) != dialed_host_) {
+    disconnect();  // The attempt may hang in a look-up, or at an address that the master has left.
+    retry_ms_ = now_ms;
+    return;
+  }
   if (stage_ == Stage::kConnecting) return;
   if (listed_->is_killed()) return fail("CLIENT KILL");
   listed_->show_activity(heard_ms_);
@@ -178,7 +183,8 @@ void MasterLink::connect() {
   heard(monotonic_clock_ms());
   log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
             static_cast<long long>(master_.port));
-  connecting_ = Connecting::begin({.host = master_.host,
+  dialed_host_ = home_.host_to_dial(master_);
+  connecting_ = Connecting::begin({.host = dialed_host_,
                                    .port = master_.port,
                                    .from = options_.bind_source_addr,
                                    .timeout_ms = options_.repl_timeout * 1000},

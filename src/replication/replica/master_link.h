@@ -60,6 +60,9 @@ class MasterLink final : private PeerSocket::Owner {
     virtual Mailbox& mailbox() = 0;
     // Returns the TLS context for the link, or null if it uses no TLS.
     virtual std::shared_ptr<const TlsContext> tls() = 0;
+    // Returns the address at which the bus of a failover group has found this master. Without
+    // one, it returns the master's host.
+    virtual std::string host_to_dial(const Master& master) = 0;
     virtual Clients& clients() = 0;
     virtual const AppendOnlyLogState& aof() = 0;
     virtual ReplicationCounts& counts() = 0;
@@ -179,6 +182,7 @@ class MasterLink final : private PeerSocket::Owner {
   // Whether the master accepted REPLCONF version. Valkey does, and Redis does not.
   bool takes_version_ = false;
   std::unique_ptr<Connecting> connecting_;
+  std::string dialed_host_;  // the result of Home::host_to_dial() for the last attempt
   PeerSocket* socket_ = nullptr;
   std::unique_ptr<ListedPeer> listed_;  // the master's entry in CLIENT LIST, while it is connected
   std::string handshake_input_;
