@@ -231,6 +231,7 @@ void BusState::Parts::take(const input::Received& received) {
   }
   // step() passes such a message to failover_. It arrives on a link that belongs to no node.
   if (message.type == MessageType::kModule && is_peer_message(message.data)) return;
+  if (bus.failover.identity.is_hidden()) return close_link(bus, link);
   if (Node* sender = identify_sender(bus, link, message)) {
     take_header(*sender, message);
     take_body(*sender, link, message);

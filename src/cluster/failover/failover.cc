@@ -5,6 +5,8 @@
 
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/twins.h"
+#include "cluster/state/links.h"
 #include "cluster/state/roles.h"
 
 namespace cobnut::cluster {
@@ -62,6 +64,7 @@ std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) 
 
 void Failover::begin(BusContext& bus) {
   bus.failover.formed_ms = bus.now_ms;
+  begin_twin_search(bus);
   update_peers(bus);
   const admin_request::ReplicaOf& replicaof = bus.settings.failover.replicaof;
   if (replicaof.host.empty()) return;
@@ -76,6 +79,10 @@ std::optional<AdminRequest> Failover::receive(BusContext& bus, const input::Rece
   if (!message) return std::nullopt;
   switch (message->kind) {
     case PeerMessage::Kind::kQuestion:
+      if (hides_id_from(bus, header->sender)) {
+        close_link(bus, received.link);
+        break;
+      }
       if (!bus.can_save) break;  // The report might show what nodes.conf lacks.
       send_peer_message(bus, received.link, {PeerMessage::Kind::kReport, own_report(bus)});
       break;
@@ -149,6 +156,8 @@ action::Answer Failover::carry_out(BusContext& bus, ManualFailover& manual,
 void Failover::advance(BusContext& bus) {
   if (std::exchange(has_news_, false)) {
     update_peers(bus);
+    settle_twins(bus);
+    if (bus.failover.identity.is_hidden()) return;
     if (!bus.is_loading) forming_.advance(bus);
     if (bus.failover.is_formed()) adopt_member_lists(bus);
     if (bus.failover.is_formed()) update_table(bus);
@@ -166,6 +175,7 @@ void Failover::conclude(BusContext& bus, const NodeIds& unheard) {
     begun_term_ = copy.term;
   const GroupStatus status = judge_group(bus, copy.term != 0 && begun_term_ == copy.term &&
                                                   !copy.is_deposed() && !bus.failover.is_untried());
+  bus.failover.identity.has_known_master |= status.state == GroupView::State::kOk;
   const bool is_failing_over =
       bus.wants_to_lead || bus.paused_offset.has_value() ||
       (bus.since(ordered_ms_) < kOrderMs && ordered_epoch_ == bus.myself().head().config_epoch);
@@ -200,6 +210,8 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .is_ready = status_.readiness == NodeReadiness::kReady,
                        .has_link = !is_master && data.link_down_ms == 0,
                        .can_lose_one = is_master && status_.can_lose_one,
+                       .has_known_master = state.identity.has_known_master,
+                       .is_at_saved_entry = state.identity.is_at_saved_entry,
                        .promise = promise_as_witness(bus),
                        .history = data.history,
                        .offset = data.history_offset,

@@ -35,13 +35,37 @@ struct Peer {
   std::string ip;  // This is `link_ip` of that answer. All other connections to the entry use it.
   PeerReport report;
 
+  // Another process with this node's id has sent this report over the present link. That does not
+  // count as an answer.
+  std::optional<PeerReport> twin;
+
   std::string label() const { return entry.host + ":" + std::to_string(entry.port); }
   bool is_at(const NodeAddress& other) const {
     return other.ip == entry.host && other.bus_port == entry.bus_port;
   }
 };
 
+// Holds this process's claim to its node id, which a clone of its directory would have too
+// (twins.h).
+struct OwnIdentity {
+  enum class Stage : uint8_t {
+    kShown,
+    kSearches,  // It has just started, and talks only to servers with its own id.
+    kYields,    // It talks to nobody, and takes a new id when its data are loaded.
+  };
+
+  Stage stage = Stage::kShown;
+  int64_t search_began_ms = kNever;
+  NodeAddress saved_address;       // This was the node's entry in nodes.conf at the start.
+  bool is_at_saved_entry = false;  // This process has answered there.
+  bool has_known_master = false;   // It has been in the state kOk.
+  std::string logged_twins;
+
+  bool is_hidden() const { return stage != Stage::kShown; }
+};
+
 struct FailoverState {
+  OwnIdentity identity;
   MembershipRecord membership;  // nodes.conf keeps this record.
   std::vector<Peer> peers;
   std::string peers_text;  // This is failover-peers in the form of PeerReport::peers.

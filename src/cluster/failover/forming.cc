@@ -205,6 +205,23 @@ Status found_group_alone(BusContext& bus) {
   return Ok{};
 }
 
+// The rules of backups stop trusting the data, because the replica set changes.
+void take_new_id(BusContext& bus) {
+  ASSERT(!bus.is_loading);
+  Node& myself = bus.myself();
+  if (bus.failover.is_formed()) {
+    leave_group(bus);
+  } else {
+    bus.members.rename(myself, bus.random_id());
+    set_stage(bus, FormingStage::kSeeks);
+    bus.note("The id of this node is " + myself.id.text());
+  }
+  myself.address.ip.clear();
+  myself.replica_set = NodeId(bus.random_id());
+  bus.copy.promise = Promise();
+  bus.changed();
+}
+
 void Forming::advance(BusContext& bus) {
   ASSERT(!bus.is_loading);  // Rules 6, 7 and 9 need to know whether this server has keys.
   if (!bus.can_save) {

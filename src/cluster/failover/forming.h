@@ -19,6 +19,10 @@ Status take_replicaof(BusContext& bus, const admin_request::ReplicaOf& request);
 // Carries out FAILOVER TAKEOVER. REQUIRES: the group has formed, and knows no master.
 Status found_group_alone(BusContext& bus);
 
+// Makes this node a new server that keeps its data, and has promised nothing. A member leaves its
+// group, and may join it again. REQUIRES: the data are loaded.
+void take_new_id(BusContext& bus);
+
 class Forming {
  public:
   // Takes the next step into or out of a group. REQUIRES: the data are loaded.

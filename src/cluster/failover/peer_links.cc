@@ -29,6 +29,11 @@ void dial_peer(BusContext& bus, Peer& peer) {
   bus.actions->connects.push_back({peer.link, peer.entry.host, peer.entry.bus_port});
 }
 
+void close_peer_link(BusContext& bus, LinkId link) {
+  bus.actions->closes.push_back(link);
+  peer_link_closed(bus, link);
+}
+
 // The links to the nodes at an entry follow the link of the entry to its new address.
 void take_link_address(BusContext& bus, Peer& peer) {
   if (peer.ip == peer.link_ip) return;
@@ -88,10 +93,14 @@ void maintain_peer_links(BusContext& bus, bool is_urgent) {
     } else if (peer.is_connected && !peer.is_asked) {
       if (waited_ms >= (is_urgent ? bus.tick_ms() / 2 : usual_ms)) ask_peer(bus, peer);
     } else if (waited_ms > bus.handshake_timeout_ms() / 2) {
-      bus.actions->closes.push_back(peer.link);
-      peer_link_closed(bus, peer.link);
+      close_peer_link(bus, peer.link);
     }
   }
+}
+
+void close_peer_links(BusContext& bus) {
+  for (const Peer& peer : bus.failover.peers)
+    if (peer.link != 0) close_peer_link(bus, peer.link);
 }
 
 void peer_link_connected(BusContext& bus, const input::Connected& opened) {
@@ -107,6 +116,7 @@ void peer_link_closed(BusContext& bus, LinkId link) {
   if (peer == nullptr) return;
   bus.has_changed |= peer->answers;
   peer->link = 0;
+  peer->twin.reset();
   peer->is_connected = peer->is_asked = peer->answers = false;
   peer->was_tried = true;
 }
@@ -116,6 +126,13 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
   Peer* const peer = peer_at(bus, link);
   if (peer == nullptr || !std::exchange(peer->is_asked, false)) return;
   const NodeId id(header.sender), master(header.master.empty() ? header.sender : header.master);
+  if (id == bus.myself().id && report.token != bus.settings.failover.token) {
+    peer->twin = std::move(report);
+    peer->answers = false;
+    bus.has_changed = peer->was_tried = true;
+    return;
+  }
+  peer->twin.reset();
   peer->report.offset = report.offset;  // It changes all the time, and can wait for the next tick.
   bus.has_changed |=
       !peer->answers || peer->id != id || peer->master != master || peer->report != report;

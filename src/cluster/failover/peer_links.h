@@ -18,6 +18,8 @@ Seed entry_of(const BusContext& bus, const NodeAddress& address);
 // Connects to the entries and asks them for reports. It is called at each tick. With `is_urgent` it
 // asks more often, because this node waits for news.
 void maintain_peer_links(BusContext& bus, bool is_urgent);
+// Closes the links to all entries. The next tick dials them again.
+void close_peer_links(BusContext& bus);
 
 // These three ignore the inputs of other links.
 void peer_link_connected(BusContext& bus, const input::Connected& opened);

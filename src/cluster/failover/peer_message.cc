@@ -14,12 +14,17 @@ namespace {
 constexpr Bytes kPeerModule("COBNUT\0\3", 8);
 constexpr size_t kPeerMessageBytesMax = 64 << 10;
 
-constexpr bool PeerReport::*kReportFlags[] = {
-    &PeerReport::loads,          &PeerReport::has_keys,
-    &PeerReport::only_votes,     &PeerReport::is_plain_replica,
-    &PeerReport::wants_to_found, &PeerReport::knows_master,
-    &PeerReport::is_ready,       &PeerReport::has_link,
-    &PeerReport::can_lose_one};
+constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
+                                              &PeerReport::has_keys,
+                                              &PeerReport::only_votes,
+                                              &PeerReport::is_plain_replica,
+                                              &PeerReport::wants_to_found,
+                                              &PeerReport::knows_master,
+                                              &PeerReport::is_ready,
+                                              &PeerReport::has_link,
+                                              &PeerReport::can_lose_one,
+                                              &PeerReport::has_known_master,
+                                              &PeerReport::is_at_saved_entry};
 
 std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;

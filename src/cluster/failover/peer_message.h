@@ -34,8 +34,9 @@ struct PeerReport {
   bool wants_to_found = false;    // It has got REPLICAOF NO ONE as a plain replica.
   bool knows_master = false;      // Its group has a master that may serve.
   bool is_ready = false;
-  bool has_link = false;      // Its replication link is up.
-  bool can_lose_one = false;  // Only a master sets it.
+  bool has_link = false;                                     // Its replication link is up.
+  bool can_lose_one = false;                                 // Only a master sets it.
+  bool has_known_master = false, is_at_saved_entry = false;  // These are from OwnIdentity.
 
   uint64_t promise = 0;  // The sender has promised this epoch as a witness of its group.
   std::string history;   // This is the replication id to which `offset` belongs.

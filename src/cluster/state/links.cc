@@ -92,6 +92,7 @@ void adopt_link(BusContext& bus, LinkId link, Node& node) {
 }
 
 void maintain_links(BusContext& bus) {
+  if (bus.failover.identity.is_hidden()) return;
   // Many links are opened over half of the node timeout, not at once.
   size_t dials = kDialsPerTickMin + bus.members.all().size() * 2 * bus.tick_ms() / bus.timeout_ms();
   for (const auto& entry : bus.members.others()) {

@@ -103,6 +103,7 @@ void restore(BusContext& bus, const ClusterView& saved) {
     if (node.is_master()) node.config_epoch = line.config_epoch;
     bus.current_epoch = std::max(bus.current_epoch, line.config_epoch);
   }
+  bus.failover.identity.saved_address = bus.myself().address;
   const Members::Nodes nodes = bus.members.all();
   for (size_t i = 0; i < nodes.size(); i++) {
     nodes[i]->master = bus.members.find(saved.nodes[i].master_id);
