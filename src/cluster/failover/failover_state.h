@@ -20,6 +20,7 @@ struct Peer {
   // -- These describe the link to the entry, which carries only peer messages.
   LinkId link = 0;  // It is 0 if there is no link.
   bool is_connected = false;
+  std::string link_ip;          // If the entry is a name, the link leads to this address.
   bool is_asked = false;        // A question is unanswered.
   bool answers = false;         // `report` has come over the present link.
   bool was_tried = false;       // It has answered once, or a link to it has failed.
@@ -31,7 +32,12 @@ struct Peer {
   NodeId id;
   NodeId master;  // The peer follows this node. A master has its own id here.
   NodeAddress address;
+  std::string ip;  // This is `link_ip` of that answer. All other connections to the entry use it.
   PeerReport report;
+
+  // Another process with this node's id has sent this report over the present link. That does not
+  // count as an answer.
+  std::optional<PeerReport> twin;
 
   std::string label() const { return entry.host + ":" + std::to_string(entry.port); }
   bool is_at(const NodeAddress& other) const {
@@ -39,7 +45,27 @@ struct Peer {
   }
 };
 
+// Holds this process's claim to its node id, which a clone of its directory would have too
+// (twins.h).
+struct OwnIdentity {
+  enum class Stage : uint8_t {
+    kShown,
+    kSearches,  // It has just started, and talks only to servers with its own id.
+    kYields,    // It talks to nobody, and takes a new id when its data are loaded.
+  };
+
+  Stage stage = Stage::kShown;
+  int64_t search_began_ms = kNever;
+  NodeAddress saved_address;       // This was the node's entry in nodes.conf at the start.
+  bool is_at_saved_entry = false;  // This process has answered there.
+  bool has_known_master = false;   // It has been in the state kOk.
+  std::string logged_twins;
+
+  bool is_hidden() const { return stage != Stage::kShown; }
+};
+
 struct FailoverState {
+  OwnIdentity identity;
   MembershipRecord membership;  // nodes.conf keeps this record.
   std::vector<Peer> peers;
   std::string peers_text;  // This is failover-peers in the form of PeerReport::peers.
@@ -58,6 +84,12 @@ struct FailoverState {
   bool is_formed() const { return membership.is_formed(); }
   // Returns true if this node has founded its group, and its first roster is not settled yet.
   bool is_untried() const { return membership.stage == MembershipRecord::Stage::kFounded; }
+  // Returns the address at which the name in `address` has last answered, or an empty text.
+  std::string ip_of(const NodeAddress& address) const {
+    for (const Peer& peer : peers)
+      if (peer.is_at(address)) return peer.ip;
+    return {};
+  }
   bool is_plain_replica() const { return replicaof && obeys_replicaof; }
 };
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/state/links.h"
 #include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
@@ -26,6 +27,24 @@ void dial_peer(BusContext& bus, Peer& peer) {
   peer.link = ++bus.last_link;
   peer.attempt_ms = bus.now_ms;
   bus.actions->connects.push_back({peer.link, peer.entry.host, peer.entry.bus_port});
+}
+
+void close_peer_link(BusContext& bus, LinkId link) {
+  bus.actions->closes.push_back(link);
+  peer_link_closed(bus, link);
+}
+
+// The links to the nodes at an entry follow the link of the entry to its new address.
+void take_link_address(BusContext& bus, Peer& peer) {
+  if (peer.ip == peer.link_ip) return;
+  bus.has_changed = true;
+  if (std::exchange(peer.ip, peer.link_ip).empty()) return;
+  for (const auto& node : bus.members.others()) {
+    if (!peer.is_at(node->address)) continue;
+    close_link(bus, node->outbound);
+    node->dialed_ms = kNever;
+    bus.tick_at(bus.now_ms);
+  }
 }
 
 }  // namespace
@@ -74,15 +93,20 @@ void maintain_peer_links(BusContext& bus, bool is_urgent) {
     } else if (peer.is_connected && !peer.is_asked) {
       if (waited_ms >= (is_urgent ? bus.tick_ms() / 2 : usual_ms)) ask_peer(bus, peer);
     } else if (waited_ms > bus.handshake_timeout_ms() / 2) {
-      bus.actions->closes.push_back(peer.link);
-      peer_link_closed(bus, peer.link);
+      close_peer_link(bus, peer.link);
     }
   }
 }
 
-void peer_link_connected(BusContext& bus, LinkId link) {
-  Peer* const peer = peer_at(bus, link);
+void close_peer_links(BusContext& bus) {
+  for (const Peer& peer : bus.failover.peers)
+    if (peer.link != 0) close_peer_link(bus, peer.link);
+}
+
+void peer_link_connected(BusContext& bus, const input::Connected& opened) {
+  Peer* const peer = peer_at(bus, opened.link);
   if (peer == nullptr) return;
+  peer->link_ip = opened.ip;
   peer->is_connected = true;
   ask_peer(bus, *peer);
 }
@@ -92,6 +116,7 @@ void peer_link_closed(BusContext& bus, LinkId link) {
   if (peer == nullptr) return;
   bus.has_changed |= peer->answers;
   peer->link = 0;
+  peer->twin.reset();
   peer->is_connected = peer->is_asked = peer->answers = false;
   peer->was_tried = true;
 }
@@ -101,6 +126,13 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
   Peer* const peer = peer_at(bus, link);
   if (peer == nullptr || !std::exchange(peer->is_asked, false)) return;
   const NodeId id(header.sender), master(header.master.empty() ? header.sender : header.master);
+  if (id == bus.myself().id && report.token != bus.settings.failover.token) {
+    peer->twin = std::move(report);
+    peer->answers = false;
+    bus.has_changed = peer->was_tried = true;
+    return;
+  }
+  peer->twin.reset();
   peer->report.offset = report.offset;  // It changes all the time, and can wait for the next tick.
   bus.has_changed |=
       !peer->answers || peer->id != id || peer->master != master || peer->report != report;
@@ -111,6 +143,7 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
   peer->address = {.ip = peer->entry.host, .bus_port = peer->entry.bus_port};
   peer->address.set_ports(bus.settings.has_tls, peer->entry.port, header.other_port);
   peer->report = std::move(report);
+  take_link_address(bus, *peer);
 }
 
 void send_peer_message(BusContext& bus, LinkId link, const PeerMessage& message) {

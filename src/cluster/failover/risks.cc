@@ -3,6 +3,7 @@
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/twins.h"
 #include "cluster/majority.h"
 
 namespace cobnut::cluster {
@@ -70,6 +71,7 @@ std::string risk_of_roster(const BusContext& bus) {
 // names the reason as it sees the members.
 std::string risk_of_group(const BusContext& bus, bool is_ready) {
   if (!bus.can_save) return flaw_of_member(bus, bus.myself().id);
+  if (std::string twins = describe_twins(bus); !twins.empty()) return twins;
   if (bus.myself().is_master()) return risk_of_roster(bus);
   if (!is_ready) return "This member is not in sync";
   const Peer& master = *peer_with(bus, bus.myself().head().id);
