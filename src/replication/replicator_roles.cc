@@ -92,11 +92,13 @@ int64_t Replicator::link_broke_ms(int64_t now_ms) const {
 
 bool Replicator::follow(const MasterLink::Master& master) {
   const bool was_master = !server_.replication.is_replica.load();
+  bool is_other_node = false;
   {
     const MutexLock lock(mutex_);
     const bool is_same = stats_.master_host == master.host && stats_.master_port == master.port &&
                          stats_.master_id == master.id;
     if (!was_master && is_same) return false;
+    is_other_node = !master.id.empty() && stats_.master_id != master.id;
     if (was_master) has_history_ = false;  // until the thread knows the last offset
     show_link_down();
     stats_.master_host = master.host;
@@ -106,6 +108,7 @@ bool Replicator::follow(const MasterLink::Master& master) {
   change_role(true);
   if (server_.cluster.group != nullptr && was_master && !master.id.empty())
     dismiss_clients(server_);
+  if (!was_master && is_other_node) dismiss_clients_of_replica(server_);
   for (const auto& client : server_.clients.all()) {
     if (was_master) wake_client(*client, UnblockReason::kRoleChanged);
   }
@@ -132,6 +135,7 @@ void Replicator::lead() {
   }
   if (has_history) sender_.begin_leading();
   show_master("");
+  dismiss_clients_of_replica(server_);
   log::info("replication", "MASTER MODE enabled: this server is a master from now on");
   post_role({.has_history = has_history});
 }

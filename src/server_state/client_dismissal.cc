@@ -1,15 +1,37 @@
 #include "server_state/client_dismissal.h"
 
+#include <algorithm>
+
 #include "server_state/failover_group.h"
 #include "server_state/server.h"
 
 namespace cobnut {
+namespace {
+
+void dismiss_client(Server& server, ClientInfo& client) {
+  if (client.peer != ClientInfo::Peer::kNone) return;
+  client.dismiss();
+  if (server.kick) server.kick(client);
+}
+
+// A client may have found this member through the sentinel-port of another one.
+bool has_sentinel_port(const GroupView& view) {
+  return std::ranges::any_of(view.peers,
+                             [](const PeerView& peer) { return peer.sentinel_port != 0; });
+}
+
+}  // namespace
 
 void dismiss_clients(Server& server) {
+  for (const auto& client : server.clients.all()) dismiss_client(server, *client);
+}
+
+void dismiss_clients_of_replica(Server& server) {
+  FailoverGroup* const group = server.cluster.group;
+  if (group == nullptr || !has_sentinel_port(*group->view())) return;
+  const uint64_t requester = group->take_requester();
   for (const auto& client : server.clients.all()) {
-    if (client->peer != ClientInfo::Peer::kNone) continue;
-    client->dismiss();
-    if (server.kick) server.kick(*client);
+    if (!client->wants_master && client->id != requester) dismiss_client(server, *client);
   }
 }
 

@@ -4,6 +4,8 @@
 //   - It has lost its majority, or was removed.
 //   - The bus makes it a replica. A client may have seen the role `master` until then, even if no
 //     view has named this member since its start.
+//   - It is promoted or gets another master, in a group that has a sentinel-port. Sentinel closes
+//     the clients then too, and some libraries read a server's role only when they connect.
 //
 // Many client libraries look for the new master only when their connection ends. A dismissed client
 // begins no further command. It gets the replies of those that have run, and then its connection
@@ -16,6 +18,10 @@ struct Server;
 
 // Any thread. If it holds all shards, no command that waits for them or for a pause runs any more.
 void dismiss_clients(Server& server);
+
+// Call it when a replica is promoted or gets another master. It spares the clients of master-port,
+// and the client that has asked for the change. REQUIRES: all shards are held, or no loop runs.
+void dismiss_clients_of_replica(Server& server);
 
 // In a failover group, it lets the views dismiss clients. REQUIRES: the bus thread has not started.
 void dismiss_clients_by_views(Server& server);

@@ -3,6 +3,7 @@
 // a script. cluster/failover/README.md has the rules.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -85,10 +86,15 @@ class FailoverGroup {
 
   void publish(View view);  // REQUIRES: the bus thread
 
+  // The id of the last client that has asked for a change of roles (client_dismissal.h), or 0.
+  void note_requester(uint64_t client_id) { requester_.store(client_id); }
+  uint64_t take_requester() { return requester_.exchange(0); }
+
  private:
   mutable Mutex mutex_;
   View view_ GUARDED_BY(mutex_) = std::make_shared<const GroupView>();
   std::vector<Watcher> watchers_;
+  std::atomic<uint64_t> requester_{0};
 };
 
 }  // namespace cobnut

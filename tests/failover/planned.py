@@ -152,6 +152,7 @@ def test_blocked_pops(group: Group) -> None:
 
 def test_old_master_closes(group: Group) -> None:
     """the old master closes idle, blocked and subscribed clients without an error, and a replica keeps its own"""
+    group.front_ports = ["master-port"]  # With a sentinel-port, the replicas close their clients too.
     group.form(flags=LONG_WAITS, timeout_ms=PATIENT_MS)
     old, replicas = group.master(), group.replicas()
     with contextlib.ExitStack() as stack:

@@ -9,6 +9,7 @@
 #include "executor/deferred/deferred_reply.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/failover_group.h"
 
 namespace cobnut {
 namespace {
@@ -30,6 +31,7 @@ bool changes_slot_record(const AdminRequest& request) {
 // `redis-cli --cluster fix` sends these commands inside MULTI, where a reply cannot be deferred.
 void submit_to_bus(Context& cx, Args args, AdminRequest request) {
   Cluster& cluster = *cx.server.cluster.cluster;
+  if (FailoverGroup* const group = cx.server.cluster.group) group->note_requester(cx.client.id);
   if (cx.client.never_waits) {
     const ShardSet* const held = cx.keys.held();
     if (held == nullptr || !held->has_all()) return cx.reply.error(err::kAdminNeedsAllKeys);
