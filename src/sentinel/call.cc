@@ -6,6 +6,12 @@
 
 namespace cobnut::sentinel {
 
+bool turn_away_if_outside(Call& call) {
+  if (!call.member.standing().is_outside()) return false;
+  call.client.is_closing = true;
+  return true;
+}
+
 void reply_help(Call& call, std::span<const Command> subcommands) {
   std::vector<std::string> lines = {to_upper(call.args[0]) +
                                     " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"};

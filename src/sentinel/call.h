@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "resp/reply.h"
 #include "sentinel/settings.h"
+#include "sentinel/standing.h"
 #include "server_state/failover_group.h"
 
 namespace cobnut::sentinel {
@@ -19,8 +20,9 @@ namespace cobnut::sentinel {
 // All that a command can learn of the member, or ask of it.
 class Member {
  public:
-  // These two results stay valid and unchanged while a command runs.
+  // These three results stay valid and unchanged while a command runs.
   virtual const GroupView& view() const = 0;
+  virtual const Standing& standing() const = 0;
   virtual const Settings& settings() const = 0;
 
   virtual size_t connected_clients() const = 0;
@@ -80,6 +82,10 @@ inline int shown_size(Bytes arg) {
   constexpr size_t kShownMax = 128;
   return static_cast<int>(arg.size() < kShownMax ? arg.size() : kShownMax);
 }
+
+// Outside of a working group it closes the connection without a reply, and returns true. Libraries
+// then ask the next Sentinel. Several of them give up after nil or an error.
+bool turn_away_if_outside(Call& call);
 
 // Replies to the subcommand HELP. It lists the subcommands that have a summary.
 void reply_help(Call& call, std::span<const Command> subcommands);

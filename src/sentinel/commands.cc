@@ -84,7 +84,9 @@ void reply_hello(Call& call) {
   reply.array(0);
 }
 
+// Lettuce tries the next Sentinel only if its handshake fails.
 void cmd_hello(Call& call) {
+  if (turn_away_if_outside(call)) return;
   const std::span<const Bytes> args = call.args;
   const std::optional<int64_t> resp = args.size() > 1 ? parse_int(args[1]) : call.client.resp;
   if (!resp) return call.reply.error(err::kProtocolNotInteger);
@@ -139,8 +141,10 @@ void cmd_client_setname(Call& call) {
   call.reply.ok();
 }
 
-// The value is not kept, because no command of this port lists clients.
+// The value is not kept, because no command of this port lists clients. In RESP2, this command
+// ends the handshake of a library.
 void cmd_client_setinfo(Call& call) {
+  if (turn_away_if_outside(call)) return;
   const Bytes field = call.args[2];
   if (!equal_ignore_case(field, "lib-name") && !equal_ignore_case(field, "lib-ver"))
     return call.reply.error_format(err::kClientAttribute, shown_size(field), field.data());

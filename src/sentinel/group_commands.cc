@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -62,7 +63,14 @@ void reply_all(Call& call, Role role) {
   for (const Instance& instance : instances) reply_one(call, instance);
 }
 
-void cmd_masters(Call& call) { reply_all(call, Role::kMaster); }
+// An exporter asks CKQUORUM only for the masters in this list. Libraries skip one that is down.
+void cmd_masters(Call& call) {
+  const Standing& standing = call.member.standing();
+  const std::optional<PeerView>& last = standing.last_master();
+  if (!standing.is_outside() || !last) return reply_all(call, Role::kMaster);
+  call.reply.array(1);
+  reply_one(call, {.role = Role::kMaster, .peer = *last, .is_down = true});
+}
 
 void cmd_master(Call& call) {
   if (check_name(call) && check_master(call))
@@ -78,9 +86,10 @@ void cmd_sentinels(Call& call) {
 }
 
 void cmd_master_address(Call& call) {
+  if (call.args[2] != call.member.settings().master_name) return call.reply.null_array();
+  if (turn_away_if_outside(call)) return;
   const PeerView* const master = call.member.view().master_peer();
-  if (master == nullptr || call.args[2] != call.member.settings().master_name)
-    return call.reply.null_array();
+  if (master == nullptr) return call.reply.null_array();
   call.reply.array(2);
   call.reply.bulk(master->host);
   call.reply.bulk_integer(master->port_for(call.client.has_tls));
@@ -199,7 +208,7 @@ constexpr Command kSubcommands[] = {
     {"sentinel|failover", -3, cmd_failover, "Hand over to a replica, without losing a write.",
      kName},
     {"sentinel|get-master-addr-by-name", 3, cmd_master_address,
-     "Return the host and port of the master, or nil while there is none.", kName},
+     "Return the host and port of the master, or nil during an election.", kName},
     {"sentinel|master", 3, cmd_master, "Show the state of the master.", kName},
     {"sentinel|masters", 2, cmd_masters, "Show a list with the master, if there is one."},
     {"sentinel|myid", 2, cmd_myid, "Return the id of this member."},

@@ -77,6 +77,7 @@ class SentinelPort::Service final : private Mailbox,
     ASSERT(runs_requests_);  // At other times the view may be older than the request (rule 2).
     return *view_;
   }
+  const Standing& standing() const override { return standing_; }
   const Settings& settings() const override { return settings_; }
   size_t connected_clients() const override { return connections_.size(); }
   int64_t uptime_seconds() const override {
@@ -99,6 +100,7 @@ class SentinelPort::Service final : private Mailbox,
   Server& server_;
   Settings settings_;
   FailoverGroup::View view_;
+  Standing standing_;
   EventSource events_;
 
   ListenerSet listeners_{*this};
@@ -201,6 +203,7 @@ void SentinelPort::Service::follow_view() {
   FailoverGroup::View newest = server_.cluster.group->view();
   if (newest == view_) return;
   view_ = std::move(newest);
+  standing_.follow(*view_, loop_.now_ms(), settings_.node_timeout_ms);
   for (const Event& event : events_.follow(*view_, settings_)) {
     log::verbose("sentinel", "%s %s", event.channel, event.plain_text.c_str());
     for (auto& [id, connection] : connections_) {

@@ -87,13 +87,14 @@ TEST_CASE("sentinel: only an instance that is down has s-down-time") {
   CHECK(has(replicas, "master-link-status err"));
 }
 
-TEST_CASE("sentinel: no reply names a master unless the view has one") {
+TEST_CASE("sentinel: no reply recommends a master unless the view has one") {
   for (const GroupView::State state : {kForming, kPlainReplica, kElecting, kNoMajority, kRemoved}) {
     FakeMember member;
     member.lose_master(state);
     Session session(member, 1, false);
-    CHECK(ask(session, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster") == "*-1");
-    CHECK(ask(session, "SENTINEL MASTERS") == "*0");
+    const std::string masters = ask(session, "SENTINEL MASTERS");
+    CHECK((masters == "*0") == (state == kElecting));
+    CHECK(has(masters, "ip a port 1 runid id-a flags s_down,master,") == (state != kElecting));
     CHECK(ask(session, "SENTINEL MASTER mymaster").starts_with("-MASTERDOWN "));
     CHECK(ask(session, "SENTINEL FAILOVER mymaster").starts_with("-MASTERDOWN "));
     CHECK(has(ask(session, "INFO sentinel"), "status=odown,address=?:0,"));
@@ -103,6 +104,40 @@ TEST_CASE("sentinel: no reply names a master unless the view has one") {
     CHECK(ask(session, "SENTINEL CKQUORUM mymaster").starts_with("+OK") == (state == kElecting));
     CHECK(member.handovers.empty());
   }
+}
+
+bool is_turned_away(FakeMember& member, const std::string& line) {
+  Session session(member, 1, false);
+  return ask(session, line).empty() && session.is_closing();
+}
+
+constexpr const char* kAddressQuestion = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster";
+
+TEST_CASE("sentinel: a member outside of a working group turns libraries away") {
+  for (const GroupView::State state : {kForming, kPlainReplica, kNoMajority, kRemoved}) {
+    FakeMember member;
+    member.lose_master(state);
+    for (const char* line : {kAddressQuestion, "HELLO 3", "CLIENT SETINFO lib-name x"})
+      CHECK(is_turned_away(member, line));
+    for (const char* line : {"PING", "INFO", "SENTINEL GET-MASTER-ADDR-BY-NAME other"})
+      CHECK(!is_turned_away(member, line));
+    member.lose_master(kElecting);
+    CHECK(is_turned_away(member, kAddressQuestion));
+  }
+}
+
+TEST_CASE("sentinel: an election answers nil, until it has taken too long") {
+  FakeMember member;
+  const int64_t most_ms = Standing::kElectionTimeoutsMax * member.options.node_timeout_ms;
+  member.lose_master(kElecting);
+  member.pass_time(most_ms - 1);
+  Session session(member, 1, false);
+  CHECK(ask(session, kAddressQuestion) == "*-1");
+  member.pass_time(most_ms);
+  CHECK(is_turned_away(member, kAddressQuestion));
+  member.group = healthy_view();
+  member.pass_time(most_ms);
+  CHECK(ask(session, kAddressQuestion) == "*2 a 1");
 }
 
 TEST_CASE("sentinel: with a password, nothing runs before the login") {

@@ -110,9 +110,16 @@ def named_port(client: Client) -> int:
     return int(address[1]) if address else 0
 
 
+def port_named_by(member: Member) -> int:
+    """0 if it names no master, or closes the connection."""
+    with contextlib.suppress(OSError), member.connect_sentinel() as client:
+        return named_port(client)
+    return 0
+
+
 @sanitized
 def test_sentinel_events(group: Group) -> None:
-    """subscribers hear of a dead master and of its successor, and a member without a majority names none"""
+    """subscribers hear of a dead master and of its successor, and a member without a majority recommends none"""
     members = group.form(timeout_ms=PATIENT_MS)
     dead, (member, other) = group.master(), group.replicas()
     subscriber, client = sentinel_of(group, member), sentinel_of(group, member)
@@ -126,15 +133,15 @@ def test_sentinel_events(group: Group) -> None:
     about_dead = rf"slave {dead.address} {HOST} {dead.port} @ {MASTER_NAME} {HOST} \d+"
     await_event(subscriber, rf"\+slave {about_dead}")
     await_event(subscriber, rf"\+sdown {about_dead}")
-    assert named_port(client) != dead.port
+    assert port_named_by(member) != dead.port
     other.kill()
     member.await_state("no-majority")
-    assert not named_port(client) and client.call("SENTINEL", "MASTERS") == []
+    assert all(b"s_down,master,disconnected" in row for row in client.call("SENTINEL", "MASTERS"))
     client.expect(f"SENTINEL CKQUORUM {MASTER_NAME}", "NOQUORUM * usable Sentinels. *")
     dead.start()
     other.start()
     await_event(subscriber, rf"-sdown sentinel \w{{40}} {HOST} {dead.sentinel_port} @ .*")
-    until("it names a master again", lambda: named_port(client) in [each.port for each in members])
+    until("it names a master again", lambda: port_named_by(member) in [each.port for each in members])
 
 
 def test_sentinel_passwords(group: Group) -> None:
@@ -171,13 +178,7 @@ def test_sentinel_while_busy(group: Group) -> None:
     replica.stop()
     replica.set_flag("key-load-delay", 2_000_000_000)
     replica.restart()
-
-    def names_master() -> bool:
-        with contextlib.suppress(OSError), replica.connect_sentinel() as client:
-            return named_port(client) == master.port
-        return False
-
-    until("the member that loads names the master", names_master)
+    until("the member that loads names the master", lambda: port_named_by(replica) == master.port)
     replica.kill()
 
 

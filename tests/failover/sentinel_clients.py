@@ -2,10 +2,15 @@
 from __future__ import annotations
 
 from tests.harness import WAIT_SECONDS, Client, until
-from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Group, Member
+from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member
 
-from .planned import LONG_WAITS
+from .planned import LONG_WAITS, hand_over
+from .sentinel import named_port, port_named_by, sentinel_of
 from .upgrades import make_master
+
+ADDRESS_QUESTION = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER_NAME)
+# Libraries begin with one of these. Some move on to the next Sentinel only if the connection ends then.
+FIRST_REQUESTS = [("HELLO", "3"), ("CLIENT", "SETINFO", "LIB-NAME", "test"), ADDRESS_QUESTION]
 
 
 def client_of(group: Group, member: Member) -> Client:
@@ -50,3 +55,46 @@ def test_stopped_master_closes(group: Group) -> None:
     first.terminate()
     for reader in readers:
         assert reader.is_closed()
+
+
+def check_turns_away(member: Member) -> None:
+    for request in FIRST_REQUESTS:
+        with member.connect_sentinel(WAIT_SECONDS) as library:
+            library.send_requests([request])
+            assert library.is_closed(), request
+    with member.connect_sentinel(WAIT_SECONDS) as probe:
+        probe.expect("PING", "PONG")
+        probe.expect(f"SENTINEL CKQUORUM {MASTER_NAME}", "NOQUORUM *")
+
+
+def test_outsider_turns_away(group: Group) -> None:
+    """a member that has no group yet, or was removed, closes the connections of libraries instead of answering nil"""
+    first, *others = group.prepare(4, LONG_WAITS, timeout_ms=PATIENT_MS)
+    first.start()
+    first.await_state("forming")
+    check_turns_away(first)
+    for member in others:
+        member.start()
+    old, removed = group.await_whole(), group.replicas()[0]
+    until("the member names the master", lambda: port_named_by(removed) == old.port)
+
+    group.remove_member(removed)
+    removed.await_state("removed")
+    hand_over(group)
+    check_turns_away(removed)
+    (last_master,) = sentinel_of(group, removed).call("SENTINEL", "MASTERS")
+    assert b"s_down,master,disconnected" in last_master
+
+
+def test_cut_off_turns_away(group: Group) -> None:
+    """so does a member without a majority, until it knows a master again"""
+    survivor, *others = group.form(timeout_ms=PATIENT_MS)
+    for member in others:
+        member.kill()
+    survivor.configure("cluster-node-timeout", BRISK_MS)
+    survivor.await_state("no-majority")
+    check_turns_away(survivor)
+    survivor.configure("cluster-node-timeout", PATIENT_MS)
+    for member in others:
+        member.start()
+    until("the member names a master", lambda: port_named_by(survivor) != 0)

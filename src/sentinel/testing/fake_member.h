@@ -39,16 +39,22 @@ class FakeMember final : public Member {
  public:
   GroupView group = healthy_view();
   Settings options = Settings::of(Options{});
+  Standing position;
   bool is_open = true;
   std::vector<uint64_t> handovers;  // the clients that have asked for one
 
+  FakeMember() { pass_time(0); }
+
+  void pass_time(int64_t now_ms) { position.follow(group, now_ms, options.node_timeout_ms); }
   void set_password(Bytes password) { options.user = acl::User::initial(password); }
   void lose_master(GroupView::State state) {
     group.state = state;
     group.master.reset();
+    pass_time(0);
   }
 
   const GroupView& view() const override { return group; }
+  const Standing& standing() const override { return position; }
   const Settings& settings() const override { return options; }
   size_t connected_clients() const override { return 1; }
   int64_t uptime_seconds() const override { return 5; }
