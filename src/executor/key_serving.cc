@@ -71,6 +71,7 @@ bool serve_client(Server& server, const std::shared_ptr<KeyWait>& wait, size_t k
   Reply reply(nothing, wait->client.resp);
   Context cx{wait->spec, wait->client, keys, reply, server, nullptr};
   if (!wait->taker.has_some(cx, wait->owned_args.args(), key)) return false;
+  if (wait->info->is_dismissed()) return false;  // Its reply may reach nobody.
   if (wait->info->is_killed() || !wait->info->blocked.claim_registered(wait->block)) return false;
   // As on Redis, the client hears of its own changes after the reply.
   const Effects::Mark place = effects != nullptr ? effects->mark() : Effects::Mark();

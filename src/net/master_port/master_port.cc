@@ -199,15 +199,17 @@ void MasterPort::on_alarm() {
 
 // An election alone retires no route, because the same master may win it.
 void MasterPort::follow_view() {
-  view_ = server_.cluster.group->view();
+  const FailoverGroup::View before = std::exchange(view_, server_.cluster.group->view());
+  if (!is_stopping_ && forwarded_.dismiss_lost(*before, *view_)) acceptor_.kick_loops();
   follow_stop();
   routes_.each([this](Route& route) { route.follow(*view_); });
   const PeerView* const master = view_->master_peer();
   if (route_ != nullptr &&
       (view_->is_cut_off() || (master != nullptr && !route_->leads_to(*master))))
     retire_route();
-  if (route_ == nullptr && master != nullptr && !master->is_myself && !is_stopping_)
-    route_ = &routes_.add(parts_, *master);
+  if (route_ != nullptr || master == nullptr || master->is_myself || is_stopping_) return;
+  const PeerView* const myself = view_->myself();
+  route_ = &routes_.add(parts_, *master, myself != nullptr ? Bytes(myself->token) : Bytes());
 }
 
 void MasterPort::retire_route() {
@@ -292,7 +294,7 @@ void MasterPort::on_preface(int fd, const Preface& preface) {
   if (myself == nullptr || !presents_token(preface, myself->token)) {
     problem = "its token is wrong";
   } else if (preface.kind == Preface::Kind::kEnd) {
-    dismiss_route(preface.route);
+    if (forwarded_.dismiss_routes(preface.route)) acceptor_.kick_loops();
     accept_preface(fd);
   } else if (!is_serving()) {
     problem = "this member is not the master";
@@ -314,20 +316,8 @@ void MasterPort::admit_forwarded(int fd, const Preface& preface) {
   addresses.address = preface.address;
   addresses.loopback = addresses.loopback && preface.is_local;
   std::shared_ptr<ClientInfo> client = new_client(fd, addresses);
-  if (forwarded_.size() > 2 * forwarded_pruned_) {
-    std::erase_if(forwarded_, [](const Forwarded& each) { return each.client.expired(); });
-    forwarded_pruned_ = forwarded_.size();
-  }
-  forwarded_.push_back({preface.route, client});
+  forwarded_.add(preface.route, client);
   acceptor_.admit_later(std::move(client));
-}
-
-void MasterPort::dismiss_route(const std::string& route) {
-  for (const Forwarded& each : forwarded_) {
-    if (each.route != route) continue;
-    if (const std::shared_ptr<ClientInfo> client = each.client.lock()) client->dismiss();
-  }
-  acceptor_.kick_loops();
 }
 
 }  // namespace cobnut::master_port

@@ -17,6 +17,7 @@
 #include "base/thread.h"
 #include "net/acceptor.h"
 #include "net/master_port/arrival.h"
+#include "net/master_port/forwarded_clients.h"
 #include "net/master_port/owned.h"
 #include "net/master_port/route.h"
 
@@ -46,12 +47,6 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   void begin_stop();
 
  private:
-  // A client that a forwarder has brought to this master.
-  struct Forwarded {
-    std::string route;
-    std::weak_ptr<ClientInfo> client;
-  };
-
   void wake() override { loop_.wake(); }
   bool before_poll() override;
   void after_poll() override;
@@ -72,7 +67,6 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   void on_client(int fd);
   void on_preface(int fd, const Preface& preface);
   void admit_forwarded(int fd, const Preface& preface);
-  void dismiss_route(const std::string& route);
   void dispatch_waiting();
   void refuse(int fd, Bytes reply);
   std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses) const;
@@ -97,8 +91,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   Owned<Tunnel> refusals_;
   Owned<Route> routes_;
   Route* route_ = nullptr;  // the one that is not retired
-  std::vector<Forwarded> forwarded_;
-  size_t forwarded_pruned_ = 0;  // the size of forwarded_ after the departed were last removed
+  ForwardedClients forwarded_;
   int64_t ticked_ms_ = 0;
   int64_t listeners_tick_ms_ = 0;  // when the listeners need a tick; 0: they need none
   bool expects_stop_ = false;

@@ -61,6 +61,11 @@ std::optional<Preface> parse_preface(Bytes line) {
   return preface;
 }
 
+std::string route_prefix(Bytes token) {
+  constexpr size_t kPrefixBytes = 8;
+  return encode_token(hmac_sha256(token, {"route"}).substr(0, kPrefixBytes));
+}
+
 std::string encode_token(Bytes token) {
   return hex_digits({reinterpret_cast<const uint8_t*>(token.data()), token.size()});
 }

@@ -27,7 +27,7 @@ struct Preface {
   };
   Kind kind = Kind::kClient;
   std::string token;  // encode_token() of the master's PeerView::token
-  std::string route;  // hex digits that the forwarder has chosen
+  std::string route;  // route_prefix() of the forwarder, followed by random hex digits
 
   // -- only for kClient
   bool tls = false;       // The forwarder's own master-port requires TLS.
@@ -37,6 +37,10 @@ struct Preface {
 
 std::string format_preface(const Preface& preface);
 std::optional<Preface> parse_preface(Bytes line);  // `line` includes its line feed.
+
+// Returns hex digits that stand for the running process with this token, and do not reveal it. The
+// routes of version 0.6.0 lack them.
+std::string route_prefix(Bytes token);
 
 std::string encode_token(Bytes token);
 // Compares in constant time. An empty token matches no preface.

@@ -29,8 +29,10 @@ std::string host_of(const std::string& address) {
 
 }  // namespace
 
-Route::Route(const Parts& parts, PeerView master)
-    : parts_(parts), master_(std::move(master)), id_(random_hex(kIdDigits)) {
+Route::Route(const Parts& parts, PeerView master, Bytes own_token)
+    : parts_(parts),
+      master_(std::move(master)),
+      id_(route_prefix(own_token) + random_hex(kIdDigits)) {
   if (master_.master_port != 0) return;
   log::warning("net", "the master %s has no master-port, so no client can be forwarded to it",
                printable(master_.host).c_str());

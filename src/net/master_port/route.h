@@ -47,7 +47,7 @@ class Route {
     std::function<void(WaitingClient)> give_back;  // The master has not accepted this client.
   };
 
-  Route(const Parts& parts, PeerView master);
+  Route(const Parts& parts, PeerView master, Bytes own_token);
 
   bool leads_to(const PeerView& peer) const;
   void follow(const GroupView& view);
