@@ -27,6 +27,8 @@ class Member {
 
   virtual size_t connected_clients() const = 0;
   virtual int64_t uptime_seconds() const = 0;
+  // Whether the member's own port would accept this login.
+  virtual bool accepts_own_user(Bytes name, Bytes password) = 0;
   // Whether a client of the member's own port may run FAILOVER without a password.
   virtual bool is_failover_open() = 0;
   // Asks the bus for a handover. Session::end_handover() of this client gets the answer later.
@@ -44,6 +46,7 @@ struct Client {
   bool has_tls = false;
   int resp = 2;
   bool is_logged_in = false;  // It has sent the password, or has connected while there was none.
+  bool is_own_user = false;   // Its last login was as a user of the member, which may only ask.
   std::string password_hash;  // the hash of the password of its last login, or empty
   std::string name;
   Names channels, patterns;

@@ -35,14 +35,18 @@ void reply_wrong_arity(Call& call, Bytes name) {
 
 // ---- the login
 
-// False: the reply is an error.
+// The user `default` is this port's own. All others are the member's. False: the reply is an error.
 bool log_in(Call& call, Bytes user, Bytes password) {
   std::string hash = acl::password_hash(password);
-  if (!call.member.settings().user.accepts(hash) || user != acl::kDefaultUser) {
+  const bool is_own_user = user != acl::kDefaultUser;
+  const bool is_accepted = is_own_user ? call.member.accepts_own_user(user, password)
+                                       : call.member.settings().user.accepts(hash);
+  if (!is_accepted) {
     call.reply.error(err::kWrongPass);
     return false;
   }
   call.client.is_logged_in = true;
+  call.client.is_own_user = is_own_user;
   call.client.password_hash = std::move(hash);
   return true;
 }
@@ -300,7 +304,7 @@ constexpr Command kCommands[] = {
     {"info", -1, cmd_info, "Show the state of this port and of the group."},
     {"role", 1, cmd_role, "Return the role sentinel, and the name of the master."},
     {"publish", 3, cmd_publish, "Is refused on this port."},
-    before_login({"auth", -2, cmd_auth, "Log in with sentinel-requirepass."}),
+    before_login({"auth", -2, cmd_auth, "Log in with sentinel-requirepass, or as a user."}),
     before_login({"hello", -1, cmd_hello, "Choose the protocol, and log in."}),
     before_login(for_subscribers({"quit", -1, cmd_quit, "Close the connection."})),
     for_subscribers({"ping", -1, cmd_ping, "Check the connection."}),

@@ -25,6 +25,9 @@ constexpr Bytes kFailoverOption = "ERR Unknown failover option specified";
 constexpr Bytes kFailoverNeedsPassword =
     "NOPERM SENTINEL FAILOVER needs a password, because the server restricts FAILOVER. Send "
     "FAILOVER to the member's own port, or set sentinel-requirepass";
+constexpr Bytes kFailoverNeedsDefault =
+    "NOPERM Only the user default may send SENTINEL FAILOVER. Send FAILOVER to the member's own "
+    "port";
 constexpr Bytes kWatchesNoOthers =
     "ERR This port belongs to a member of a Cobnut failover group, which watches no other server. "
     "To change the members, set failover-peers at their own ports";
@@ -123,6 +126,10 @@ void cmd_myid(Call& call) { call.reply.bulk(own_id(call.member.view())); }
 // A connection outlives a change of the password, so being logged in is not enough here. False: the
 // reply is an error.
 bool check_failover_permission(Call& call) {
+  if (call.client.is_own_user) {
+    call.reply.error(kFailoverNeedsDefault);
+    return false;
+  }
   const acl::User& user = call.member.settings().user;
   const std::string& hash = call.client.password_hash;
   if (user.needs_password() ? !hash.empty() && user.accepts(hash) : call.member.is_failover_open())

@@ -83,6 +83,9 @@ class SentinelPort::Service final : private Mailbox,
   int64_t uptime_seconds() const override {
     return (monotonic_clock_ms() - server_.started_ms) / 1000;
   }
+  bool accepts_own_user(Bytes name, Bytes password) override {
+    return server_.users.verify(name, password, "sentinel-port") != nullptr;
+  }
   bool is_failover_open() override;
   bool begin_handover(uint64_t client_id) override;
   std::span<char> read_buffer() override { return read_buffer_; }

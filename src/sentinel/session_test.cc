@@ -175,6 +175,19 @@ TEST_CASE("sentinel: FAILOVER needs the present password, or a server without on
   CHECK(ask(session, "") == "+OK +PONG");
 }
 
+TEST_CASE("sentinel: a user of the member may ask, but may not order a failover") {
+  for (const char* port_password : {"", "pw", "other"}) {
+    FakeMember member;
+    member.set_password(port_password);
+    Session session(member, 1, false);
+    CHECK(ask(session, "AUTH shop wrong").starts_with("-WRONGPASS"));
+    CHECK(ask(session, "AUTH shop pw") == "+OK");
+    CHECK(ask(session, kAddressQuestion) == "*2 a 1");
+    CHECK(ask(session, "SENTINEL FAILOVER mymaster").starts_with("-NOPERM"));
+    CHECK(member.handovers.empty());
+  }
+}
+
 TEST_CASE("sentinel: FAILOVER has Sentinel's errors, and passes on those of the bus") {
   FakeMember member;
   Session session(member, 1, false);

@@ -23,7 +23,7 @@ struct Settings {
   }
 
   std::string master_name;
-  acl::User user;  // the port's only user: `default`, with the password sentinel-requirepass
+  acl::User user;  // the port's own user: `default`, with the password sentinel-requirepass
   int64_t node_timeout_ms = 0, handover_timeout_ms = 0;
 
   int64_t port = 0, keepalive_seconds = 0, maxclients = 0;

@@ -1,7 +1,7 @@
 """What client libraries need of a group beyond Sentinel's replies."""
 from __future__ import annotations
 
-from tests.harness import WAIT_SECONDS, Client, until
+from tests.harness import WAIT_SECONDS, Client, resp, until
 from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member
 
 from .planned import LONG_WAITS, hand_over
@@ -98,3 +98,23 @@ def test_cut_off_turns_away(group: Group) -> None:
     for member in others:
         member.start()
     until("the member names a master", lambda: port_named_by(survivor) != 0)
+
+
+def test_sentinel_users(group: Group) -> None:
+    """the member's own users may ask sentinel-port, but may not order a failover, even with the port's password"""
+    member = group.form(flags=["--sentinel-requirepass", "word"], password="secret", timeout_ms=PATIENT_MS)[0]
+    member.order("ACL", "SETUSER", "shop", "on", ">word", "~*", "&*", "+@all")
+    member.order("ACL", "SETUSER", "reader", "on", ">other", "+get")
+    for login in ("AUTH", "shop", "word"), ("HELLO", "2", "AUTH", "reader", "other"):
+        client = sentinel_of(group, member)
+        assert not resp.is_error(client.call(*login))
+        assert named_port(client) == group.master().port
+        client.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOPERM *")
+        assert client.call("SUBSCRIBE", "+switch-master")[0] == b"subscribe"
+
+    member.order("ACL", "SETUSER", "reader", "off")
+    stranger = sentinel_of(group, member)
+    for words in "shop other", "reader other", "nobody word":
+        stranger.expect(f"AUTH {words}", "WRONGPASS *")
+    stranger.expect("SENTINEL MASTERS", "NOAUTH *")
+    assert "sentinel-port" in resp.as_text(member.ask("ACL", "LOG"))

@@ -58,6 +58,9 @@ class FakeMember final : public Member {
   const Settings& settings() const override { return options; }
   size_t connected_clients() const override { return 1; }
   int64_t uptime_seconds() const override { return 5; }
+  bool accepts_own_user(Bytes name, Bytes password) override {
+    return name == "shop" && password == "pw";
+  }
   bool is_failover_open() override { return is_open; }
   bool begin_handover(uint64_t client_id) override {
     handovers.push_back(client_id);
