@@ -1,6 +1,7 @@
 #include "io/connect.h"
 
 #include <netdb.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -41,6 +42,9 @@ bool bind_to(int socket, const std::string& from, int family) {
     return false;
   }
   const addrinfo& address = **addresses;
+  // connect() then chooses the port. A port that bind() has chosen is lost for all other targets.
+  const int on = 1;
+  setsockopt(socket, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
   if (address.ai_family == family) return bind(socket, address.ai_addr, address.ai_addrlen) == 0;
   errno = EAFNOSUPPORT;
   return false;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "executor/admission/client_memory.h"
 #include "io/lingering.h"
+#include "io/sockets.h"
 #include "io/tls.h"
 #include "net/loop_thread.h"
 
@@ -35,6 +36,8 @@ inline LoopThread& Connection::thread() const { return *static_cast<LoopThread*>
 
 bool Connection::open(Loop& loop) {
   Server& server = thread().home().server;
+  // A forwarded client has the address from its preface.
+  is_forwarded_ = info().wants_master && peer_of(info().fd, false).address != info().address;
   const std::shared_ptr<const TlsContext> tls = info().tls ? server.tls.get().clients : nullptr;
   if (info().tls && tls == nullptr) {  // tls-port was turned off a moment ago
     ::close(info().fd);
@@ -258,7 +261,7 @@ void Connection::report_output_limit() {
 void Connection::close() {
   if (stream_.closing()) return;
   closing = true;
-  stream_.close();
+  is_forwarded_ ? thread().resets().add(stream_.release(), thread().now_ms()) : stream_.close();
   thread().home().server.clients.remove(info().id);
 }
 

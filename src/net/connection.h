@@ -43,6 +43,7 @@ class Connection final : private Stream::Owner, public Session {
   bool handle_closed_ : 1 = false;    // it exists only until a message has arrived
   bool expects_big_arg_ : 1 = false;  // its last long read was part of one
   bool lingers_ : 1 = false;          // it has sent its last byte, and discards its input
+  bool is_forwarded_ : 1 = false;     // another member has brought it from its master-port
 
  public:
   Connection* previous = nullptr;  // links of the loop's list

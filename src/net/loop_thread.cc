@@ -133,6 +133,7 @@ void LoopThread::on_timer() {
   if (index_ == 0) metadata_.look(server_, now_ms());
   if (now_ms() - idle_checked_ms_ >= kIdleCheckMs) check_idleness();
   close_dismissed();
+  resets_.tick(now_ms());
   if (now_ms() - census_ms_ >= kWaitCensusMs) take_wait_census();
   for (const std::function<void()>& call : on_tick_) call();
   ticked_ms_ = now_ms();
@@ -161,8 +162,8 @@ void LoopThread::wake_loops_with_new_work() {
 }
 
 int64_t LoopThread::dormant_ms_max() {
-  if (index_ == 0 || stopping_ || !dismissed_.empty() || has_waiting_requests() ||
-      had_waiting_requests_)
+  if (index_ == 0 || stopping_ || !dismissed_.empty() || !resets_.empty() ||
+      has_waiting_requests() || had_waiting_requests_)
     return kLoopTickMs;
   const bool has_timeouts = first_ != nullptr && server_.options.current().timeout > 0;
   const bool checks = has_timeouts || has_slow_readers_ || traffic() != released_traffic_;

@@ -35,6 +35,7 @@
 #include "io/socket_watch.h"
 #include "net/connection.h"
 #include "net/metadata_watch.h"
+#include "net/pending_resets.h"
 
 namespace cobnut {
 
@@ -62,6 +63,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   // -- this loop
   Loop& loop() { return loop_; }
   HomeLoop& home() { return executor_.home(); }
+  PendingResets& resets() { return resets_; }
   BackgroundWork& background() { return background_; }
   WorkWatch& work_watch() { return work_watch_; }    // only that of the first loop is used
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
@@ -119,6 +121,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   SocketWatch replica_acks_{[this] { read_acks(); }};
   std::optional<LoopReads> cold_;  // only with a tier
   ReadableWatch cold_answers_{[this] { reap_reads(); }};
+  PendingResets resets_;
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
   std::unordered_map<Connection*, int64_t> dismissed_;  // each with the time at which it is cut off

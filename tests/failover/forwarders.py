@@ -2,11 +2,19 @@
 from __future__ import annotations
 
 import contextlib
+import pathlib
 
-from tests.harness import WAIT_SECONDS, Client, until
+from tests.harness import WAIT_SECONDS, Client, needs, until
 from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Group, Member
+from tests.harness.namespaces import enter_own_network
+
+from .master_port import answer_to, raw
 
 WORKERS = 3
+SOURCE = "127.0.0.3"  # the bind-source-addr of the members
+CLIENTS = 20
+SOURCE_PORTS = pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range")
+TIME_WAIT = "06"  # in /proc/net/tcp
 
 
 def blocked_at(master: Member) -> int:
@@ -60,3 +68,48 @@ def test_replaced_forwarder(group: Group) -> None:
     group.ask("RPUSH", "jobs", *["job"] * WORKERS)
     for worker in workers:
         assert worker.read() == [b"jobs", b"job"]
+
+
+def ports_in_time_wait(master: Member) -> int:
+    """Counts the sockets that have led to the master's master-port."""
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]]
+    return sum(row[2].endswith(f":{master.master_port:04X}") and row[3] == TIME_WAIT for row in rows)
+
+
+def test_source_ports(group: Group) -> None:
+    """a connection that has ended keeps no source port of the forwarder, and a half-closed one gets all its replies"""
+    group.form(timeout_ms=PATIENT_MS)
+    master, forwarder = group.master(), group.replicas()[0]
+    spent = ports_in_time_wait(master)  # by earlier servers with this port
+    value = b"x" * 300_000
+    group.order("SET", "large", value)
+    for _ in range(CLIENTS):
+        with forwarder.connect_master_port(WAIT_SECONDS) as client:
+            client.expect("PING", "PONG")
+        raw(forwarder.master_port, b"INCR unread\r\n").close()
+        assert answer_to(forwarder.master_port, b"QUIT\r\n") == b"+OK\r\n"
+        assert answer_to(forwarder.master_port, b"GET large\r\n") == b"$%d\r\n%s\r\n" % (len(value), value)
+    # The forwarder's probe remains. On a busy machine, a few clients may get an ordinary close too.
+    assert ports_in_time_wait(master) - spent < CLIENTS
+
+
+def test_shared_source_ports(group: Group) -> None:
+    """with bind-source-addr, forwarded clients leave the source ports to the links between the members"""
+    try:
+        enter_own_network()
+        SOURCE_PORTS.write_text(SOURCE_PORTS.read_text(encoding="ascii"), encoding="ascii")
+    except OSError as error:
+        raise needs.Missing(f"it needs a network namespace with its own settings: {error}") from None
+    group.form(flags=["--bind-source-addr", SOURCE], timeout_ms=PATIENT_MS)
+    forwarder = group.replicas()[0]
+    operator = group.endings.enter_context(forwarder.connect(WAIT_SECONDS))
+    clients = [group.endings.enter_context(Client(forwarder.master_port, timeout=WAIT_SECONDS))]
+    clients[0].expect("PING", "PONG")
+    SOURCE_PORTS.write_text(f"61000 {61000 + CLIENTS - 1}", encoding="ascii")
+    for _ in range(CLIENTS):
+        clients.append(group.endings.enter_context(Client(forwarder.master_port, timeout=WAIT_SECONDS)))
+        clients[-1].expect("PING", "PONG")
+
+    assert operator.call("CLIENT", "KILL", "TYPE", "master") == 1
+    clients[0].send_requests([["SET", "key", "value"]])
+    until("the replica follows its master again", lambda: operator.call("GET", "key") == b"value")
