@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "base/thread.h"
+#include "io/owned.h"
 #include "net/acceptor.h"
 #include "net/master_port/arrival.h"
 #include "net/master_port/forwarded_clients.h"
-#include "net/master_port/owned.h"
 #include "net/master_port/route.h"
 
 namespace cobnut::master_port {

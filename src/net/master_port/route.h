@@ -11,9 +11,9 @@
 #include <span>
 #include <string>
 
+#include "io/owned.h"
 #include "io/sockets.h"
 #include "net/master_port/handshake.h"
-#include "net/master_port/owned.h"
 #include "net/master_port/tunnel.h"
 #include "peer/connecting.h"
 #include "server_state/failover_group.h"

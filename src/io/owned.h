@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace cobnut::master_port {
+namespace cobnut {
 
 template <typename T>
 class Owned {
@@ -40,4 +40,4 @@ class Owned {
   std::vector<std::unique_ptr<T>> retired_, retired_earlier_;
 };
 
-}  // namespace cobnut::master_port
+}  // namespace cobnut
