@@ -18,6 +18,7 @@ int64_t members_of(const Options& options) {
 std::vector<FailoverProblem> problems_outside_group(const Options& options) {
   const std::pair<Bytes, bool> uses[] = {
       {"failover-vote-only", options.failover_vote_only},
+      {"failover-plain-clients", options.failover_plain_clients},
       {"master-port", options.master_port != 0},
       {"sentinel-port", options.sentinel_port != 0},
       {"sentinel-master-name", options.sentinel_master_name != Options().sentinel_master_name},

@@ -45,6 +45,13 @@ const Option kFailoverRows[] = {
      .ours = true,
      .doc = "Port on which a member of a failover group speaks Sentinel's protocol; 0: none."},
     {.table = "failover",
+     .name = "failover-plain-clients",
+     .field = &Options::failover_plain_clients,
+     .runtime = true,
+     .ours = true,
+     .doc = "master-port and sentinel-port take clients without TLS even with tls-replication or "
+            "port 0."},
+    {.table = "failover",
      .name = "sentinel-master-name",
      .field = &Options::sentinel_master_name,
      .runtime = true,

@@ -21,6 +21,7 @@
 #include "io/tls.h"
 #include "sentinel/connection.h"
 #include "sentinel/events.h"
+#include "sentinel/newcomers.h"
 #include "server_state/server.h"
 #include "shard/mailbox.h"
 
@@ -79,7 +80,7 @@ class SentinelPort::Service final : private Mailbox,
   }
   const Standing& standing() const override { return standing_; }
   const Settings& settings() const override { return settings_; }
-  size_t connected_clients() const override { return connections_.size(); }
+  size_t connected_clients() const override { return connections_.size() + newcomers_.size(); }
   int64_t uptime_seconds() const override {
     return (monotonic_clock_ms() - server_.started_ms) / 1000;
   }
@@ -95,6 +96,7 @@ class SentinelPort::Service final : private Mailbox,
 
   void read_mail();
   bool make_room();
+  void admit(int fd);
   void follow_view();
   void serve_ready();
   void end_handover(const Cluster::Answer& answer);
@@ -107,6 +109,7 @@ class SentinelPort::Service final : private Mailbox,
   EventSource events_;
 
   ListenerSet listeners_{*this};
+  Newcomers newcomers_{[this](int fd) { admit(fd); }};
   std::map<uint64_t, Connection> connections_;  // by their ids, so the oldest is first
   std::set<uint64_t> ready_;                    // These are served after the poll.
   uint64_t last_id_ = 0;
@@ -126,15 +129,15 @@ class SentinelPort::Service final : private Mailbox,
 bool SentinelPort::Service::make_room() {
   const size_t most = std::min({kClientsMax, static_cast<size_t>(settings_.maxclients),
                                 descriptor_limit() / kDescriptorShare});
-  if (connections_.size() < most) return true;
-  size_t open = 0;
+  if (connected_clients() < most) return true;
+  size_t open = newcomers_.size();
   Connection* oldest = nullptr;
   for (auto& [id, connection] : connections_) {
     if (connection.is_closed()) continue;
     open++;
     if (oldest == nullptr && !connection.session().is_established()) oldest = &connection;
   }
-  if (open < most) return true;
+  if (open < most || newcomers_.close_oldest()) return true;
   if (oldest != nullptr) oldest->close();
   return oldest != nullptr;
 }
@@ -142,23 +145,32 @@ bool SentinelPort::Service::make_room() {
 // With TLS a refusal can be read only after a handshake. One client too many does not get that.
 void SentinelPort::Service::on_accept(int fd, Transport) {
   read_mail();  // A client that connects after CONFIG SET needs the new password.
+  if (!fits_descriptor_budget(fd) || !make_room()) {
+    if (settings_.transports.plain) send(fd, kTooMany.data(), kTooMany.size(), MSG_NOSIGNAL);
+    close(fd);
+    return;
+  }
+  tune_tcp(fd, settings_.keepalive_seconds);
+  settings_.transports.takes_both() ? newcomers_.add(loop_, fd) : admit(fd);
+}
+
+void SentinelPort::Service::admit(int fd) {
+  const bool has_tls = settings_.transports.needs_tls(fd);
   std::shared_ptr<const TlsContext> context;
-  if (settings_.has_tls) {
+  if (has_tls) {
     const TlsContexts contexts = server_.tls.get();
     context = contexts.clients != nullptr ? contexts.clients : contexts.replication;
   }
-  if ((settings_.has_tls && context == nullptr) || !fits_descriptor_budget(fd) || !make_room()) {
-    if (!settings_.has_tls) send(fd, kTooMany.data(), kTooMany.size(), MSG_NOSIGNAL);
+  if (has_tls && context == nullptr) {
     close(fd);
     return;
   }
   const bool has_password =
       settings_.user.needs_password() || server_.users.default_needs_password();
   const bool is_denied = settings_.is_protected && !has_password && !peer_of(fd, false).loopback;
-  tune_tcp(fd, settings_.keepalive_seconds);
   const uint64_t id = ++last_id_;
   Connection::Home& home = *this;
-  Connection& connection = connections_.try_emplace(id, home, id, settings_.has_tls).first->second;
+  Connection& connection = connections_.try_emplace(id, home, id, has_tls).first->second;
   if (!connection.open(loop_, with_tls(fd, context, TlsRole::kAcceptsClient))) return on_closed(id);
   if (!is_denied) return;
   connection.session().refuse(kProtected);
@@ -189,6 +201,7 @@ void SentinelPort::Service::after_poll() {
   listeners_.update();
   follow_view();
   serve_ready();
+  newcomers_.end_turn();
   if (ends_) stop();
 }
 
@@ -224,6 +237,7 @@ void SentinelPort::Service::follow_view() {
 void SentinelPort::Service::stop() {
   listeners_.leave();
   listeners_.close();
+  while (newcomers_.close_oldest()) continue;
   for (auto& [id, connection] : connections_) connection.close();
   loop_.stop();
 }

@@ -6,6 +6,7 @@
 
 #include "acl/user.h"
 #include "config/options.h"
+#include "server_state/front_transports.h"
 
 namespace cobnut::sentinel {
 
@@ -19,7 +20,7 @@ struct Settings {
             .keepalive_seconds = options.tcp_keepalive,
             .maxclients = options.maxclients,
             .is_protected = options.protected_mode,
-            .has_tls = options.tls_replication || options.port == 0};
+            .transports = FrontTransports::of(options)};
   }
 
   std::string master_name;
@@ -28,7 +29,7 @@ struct Settings {
 
   int64_t port = 0, keepalive_seconds = 0, maxclients = 0;
   bool is_protected = true;
-  bool has_tls = false;
+  FrontTransports transports;
 };
 
 }  // namespace cobnut::sentinel

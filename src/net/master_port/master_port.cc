@@ -23,7 +23,7 @@ constexpr int64_t kTickMs = 100;
 constexpr size_t kSpareArrivals = 16;
 
 Settings settings_of(const Options& options) {
-  return {.tls = options.tls_replication || options.port == 0,
+  return {.transports = FrontTransports::of(options),
           .protected_mode = options.protected_mode,
           .maxclients = static_cast<size_t>(options.maxclients),
           .tcp_keepalive = options.tcp_keepalive,
@@ -36,6 +36,13 @@ bool send_at_once(int fd, Bytes bytes) {
 }
 
 bool accept_preface(int fd) { return send_at_once(fd, {&kPrefaceAccepted, 1}); }
+
+std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses, bool has_tls) {
+  std::shared_ptr<ClientInfo> client = describe_client(fd, addresses);
+  client->tls = has_tls;
+  client->wants_master = true;
+  return client;
+}
 
 // A client that has timed out may have sent its request again elsewhere, so this copy must not run
 // seconds later. One that closes its sending side at once, as nc does, is served if it did not
@@ -191,7 +198,7 @@ void MasterPort::on_alarm() {
     if (now_ms < client.until_ms) {
       waiting_.push_back(std::move(client));
     } else {
-      refuse(client.fd, kNoMasterText);
+      refuse(client, kNoMasterText);
     }
   }
   dispatch_waiting();
@@ -231,7 +238,7 @@ bool MasterPort::is_serving() const {
 
 void MasterPort::on_accept(int fd, Transport) {
   if (connections() >= settings_.maxclients + kSpareArrivals || !fits_descriptor_budget(fd)) {
-    if (!settings_.tls) send_at_once(fd, kTooManyClientsText);
+    if (settings_.transports.plain) send_at_once(fd, kTooManyClientsText);
     ::close(fd);
     return acceptor_.count_refusal();
   }
@@ -244,13 +251,17 @@ void MasterPort::on_accept(int fd, Transport) {
 
 // A member that forwards applies its own limits. The master applies its limits too.
 void MasterPort::on_client(int fd) {
-  SocketAddresses addresses = peer_of(fd, false);
-  if (is_serving()) return acceptor_.admit_later(new_client(fd, addresses));
+  WaitingClient client{.fd = fd,
+                       .addresses = peer_of(fd, false),
+                       .until_ms = loop_.now_ms() + kWaitMostMs,
+                       .has_tls = settings_.transports.needs_tls(fd)};
+  if (is_serving()) return acceptor_.admit_later(new_client(fd, client.addresses, client.has_tls));
   if (connections() + acceptor_.clients() >= settings_.maxclients)
-    return refuse(fd, kTooManyClientsText);
-  if (!addresses.loopback && settings_.protected_mode && !server_.users.default_needs_password())
-    return refuse(fd, kProtectedModeText);
-  waiting_.push_back({fd, std::move(addresses), loop_.now_ms() + kWaitMostMs});
+    return refuse(client, kTooManyClientsText);
+  if (!client.addresses.loopback && settings_.protected_mode &&
+      !server_.users.default_needs_password())
+    return refuse(client, kProtectedModeText);
+  waiting_.push_back(std::move(client));
 }
 
 void MasterPort::dispatch_waiting() {
@@ -260,11 +271,11 @@ void MasterPort::dispatch_waiting() {
     return;
   for (WaitingClient& client : std::exchange(waiting_, {})) {
     if (is_stopping_) {
-      refuse(client.fd, {});
+      refuse(client, {});
     } else if (has_given_up(client, loop_.now_ms())) {
       ::close(client.fd);
     } else if (serves) {
-      acceptor_.admit_later(new_client(client.fd, client.addresses));
+      acceptor_.admit_later(new_client(client.fd, client.addresses, client.has_tls));
     } else {
       route_->forward(std::move(client));
     }
@@ -272,17 +283,10 @@ void MasterPort::dispatch_waiting() {
 }
 
 // A TLS client could not read the reply.
-void MasterPort::refuse(int fd, Bytes reply) {
+void MasterPort::refuse(const WaitingClient& client, Bytes reply) {
   acceptor_.count_refusal();
   refusals_.add(loop_, scratch_, [this](Tunnel& refusal) { refusals_.retire(refusal); })
-      .refuse(fd, settings_.tls ? Bytes() : reply);
-}
-
-std::shared_ptr<ClientInfo> MasterPort::new_client(int fd, const SocketAddresses& addresses) const {
-  std::shared_ptr<ClientInfo> client = describe_client(fd, addresses);
-  client->tls = settings_.tls;
-  client->wants_master = true;
-  return client;
+      .refuse(client.fd, client.has_tls ? Bytes() : reply);
 }
 
 // ---- connections from forwarders
@@ -298,8 +302,8 @@ void MasterPort::on_preface(int fd, const Preface& preface) {
     accept_preface(fd);
   } else if (!is_serving()) {
     problem = "this member is not the master";
-  } else if (preface.tls != settings_.tls) {
-    problem = "only one of the two members uses TLS on master-port";
+  } else if (!settings_.transports.takes(preface.tls)) {
+    problem = preface.tls ? "this member has no tls-port" : "this member takes only TLS clients";
   } else if (accept_preface(fd)) {
     return admit_forwarded(fd, preface);
   }
@@ -315,7 +319,7 @@ void MasterPort::admit_forwarded(int fd, const Preface& preface) {
   SocketAddresses addresses = peer_of(fd, false);
   addresses.address = preface.address;
   addresses.loopback = addresses.loopback && preface.is_local;
-  std::shared_ptr<ClientInfo> client = new_client(fd, addresses);
+  std::shared_ptr<ClientInfo> client = new_client(fd, addresses, preface.tls);
   forwarded_.add(preface.route, client);
   acceptor_.admit_later(std::move(client));
 }

@@ -68,8 +68,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   void on_preface(int fd, const Preface& preface);
   void admit_forwarded(int fd, const Preface& preface);
   void dispatch_waiting();
-  void refuse(int fd, Bytes reply);
-  std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses) const;
+  void refuse(const WaitingClient& client, Bytes reply);
 
   Server& server_;
   Acceptor& acceptor_;

@@ -30,7 +30,7 @@ struct Preface {
   std::string route;  // route_prefix() of the forwarder, followed by random hex digits
 
   // -- only for kClient
-  bool tls = false;       // The forwarder's own master-port requires TLS.
+  bool tls = false;       // The client speaks TLS, or the forwarder requires that.
   bool is_local = false;  // The client has reached the forwarder by loopback.
   std::string address;    // "10.0.0.7:53412" or "[::1]:53412"
 };

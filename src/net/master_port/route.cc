@@ -94,7 +94,7 @@ void Route::note_failure() {
 void Route::forward(WaitingClient client) {
   const Preface preface{.token = encode_token(master_.token),
                         .route = id_,
-                        .tls = parts_.settings.tls,
+                        .tls = client.has_tls,
                         .is_local = client.addresses.loopback,
                         .address = client.addresses.address};
   auto done = [this, client = std::move(client)](Handshake& handshake, int master) {

@@ -17,6 +17,7 @@
 #include "net/master_port/tunnel.h"
 #include "peer/connecting.h"
 #include "server_state/failover_group.h"
+#include "server_state/front_transports.h"
 
 namespace cobnut::master_port {
 
@@ -25,11 +26,12 @@ struct WaitingClient {
   int fd = -1;
   SocketAddresses addresses;
   int64_t until_ms = 0;  // monotonic: it is refused if it has no master by then
+  bool has_tls = false;
 };
 
 // The options that master-port uses.
 struct Settings {
-  bool tls = false;
+  FrontTransports transports;
   bool protected_mode = false;
   size_t maxclients = 0;
   int64_t tcp_keepalive = 0;
