@@ -3,12 +3,16 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
+import select
+from collections.abc import Callable
 
 from tests.harness import WAIT_SECONDS, Client, needs, until
 from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Group, Member
+from tests.harness.marks import long
 from tests.harness.namespaces import enter_own_network
 
-from .master_port import answer_to, raw
+from .master_port import answer_to, raw, rest_of
+from .operating import Watched
 
 WORKERS = 3
 SOURCE = "127.0.0.3"  # the bind-source-addr of the members
@@ -113,3 +117,50 @@ def test_shared_source_ports(group: Group) -> None:
     assert operator.call("CLIENT", "KILL", "TYPE", "master") == 1
     clients[0].send_requests([["SET", "key", "value"]])
     until("the replica follows its master again", lambda: operator.call("GET", "key") == b"value")
+
+
+def await_red(watched: Watched, member: Member, words: str, provoke: Callable[[], object]) -> None:
+    """The console soon forgets, so `provoke` runs before each look."""
+    def is_red() -> bool:
+        provoke()
+        verdict = watched.console(member, "now")["verdict"]
+        return verdict["level"] == "bad" and words in verdict["finding"]
+
+    until(f"the console of {member.name} is red, and says: {words}", is_red)
+
+
+def test_waits_are_shown(group: Group) -> None:
+    """the console is red while clients wait at master-port or are refused there, and recovers"""
+    watched = Watched(group, PATIENT_MS)
+    first, *others = watched.members
+    watched.start(first)
+    waiting = [raw(first.master_port, b"PING\r\n")]
+
+    def keep_waiting() -> None:
+        if select.select(waiting, [], [], 0)[0]:  # Its ten seconds are over.
+            waiting.pop().close()
+            waiting.append(raw(first.master_port, b"PING\r\n"))
+
+    await_red(watched, first, "waiting for a failover", keep_waiting)
+    waiting.pop().close()
+    with first.connect(WAIT_SECONDS) as operator:
+        operator.ok("CONFIG SET maxclients 1")
+        await_red(watched, first, "Connections are refused", lambda: answer_to(first.master_port, b"PING\r\n"))
+        operator.ok("CONFIG SET maxclients 100")
+    watched.start(*others)
+    group.await_whole()
+    until("the console is not red", lambda: watched.console(first, "now")["verdict"]["level"] != "bad")
+
+
+@long
+def test_masterdown_is_counted(group: Group) -> None:
+    """a client that has waited in vain counts as an error, and not as a rejected connection"""
+    first = group.prepare()[0]
+    first.start()
+    first.await_state("forming")
+    with first.connect(WAIT_SECONDS) as operator:
+        operator.ok("CONFIG RESETSTAT")
+        with raw(first.master_port, b"GET key\r\n") as client:
+            assert rest_of(client).startswith(b"-MASTERDOWN")
+        until("the error is counted", lambda: "errorstat_MASTERDOWN:count=1\r" in operator.text("INFO errorstats"))
+        assert "rejected_connections:0\r" in operator.text("INFO stats")

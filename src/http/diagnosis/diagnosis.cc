@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "http/diagnosis/causes.h"
+#include "http/diagnosis/group_causes.h"
 #include "memory/process_memory.h"
 #include "server_state/cluster.h"
 
@@ -82,7 +83,10 @@ constexpr Harm<WaitKind> kWaitHarms[] = {
      cause_in_scripts},
     {WaitKind::kScript, "a script to end", kSlowScriptAdvice, nullptr, Diagnosis::Level::kWarning},
     {WaitKind::kPause, "CLIENT PAUSE to end", "A client has paused the server.", cause_in_pause},
-    {WaitKind::kFailover, "a failover", "A replica has to catch up first. Check that it runs."},
+    {WaitKind::kFailover, "a failover",
+     "A replica has to catch up first, or master-port reaches no master. Check that all servers "
+     "run.",
+     cause_in_group},
     {WaitKind::kLease, "the other nodes to confirm this master",
      "Check whether this node reaches the others.", cause_in_cluster},
     {WaitKind::kDisk, "the disk", "It does not keep up with the writes. Check the drive.",

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -162,7 +163,8 @@ void MasterPort::stop_now() {
 // ---- the turn
 
 bool MasterPort::before_poll() {
-  const bool has_work = connections() > 0 || !routes_.empty() || listeners_tick_ms_ != 0;
+  const bool has_work = connections() > 0 || !routes_.empty() || listeners_tick_ms_ != 0 ||
+                        statistics_.has_long_waits();
   if (ends_ && connections() == 0) {
     loop_.stop();
     return false;
@@ -193,15 +195,30 @@ void MasterPort::on_alarm() {
   arrivals_.each([&](Arrival& arrival) { arrival.tick(now_ms); });
   refusals_.each([&](Tunnel& refusal) { refusal.tick(now_ms); });
   routes_.each([&](Route& route) { route.tick(now_ms); });
-  // Clients that have come back from a route are in no order.
+  if (!is_stopping_) {
+    expire_waiting(now_ms);
+    count_long_waits(now_ms);
+  }
+  dispatch_waiting();
+}
+
+// Clients that have come back from a route are in no order.
+void MasterPort::expire_waiting(int64_t now_ms) {
   for (WaitingClient& client : std::exchange(waiting_, {})) {
     if (now_ms < client.until_ms) {
       waiting_.push_back(std::move(client));
     } else {
-      refuse(client, kNoMasterText);
+      statistics_.count_master_down();
+      send_last_reply(client, kNoMasterText);
     }
   }
-  dispatch_waiting();
+}
+
+void MasterPort::count_long_waits(int64_t now_ms) {
+  const auto has_waited_long = [now_ms](const WaitingClient& client) {
+    return now_ms - (client.until_ms - kWaitMostMs) >= kLongWaitMs;
+  };
+  statistics_.set_long_waits(static_cast<size_t>(std::ranges::count_if(waiting_, has_waited_long)));
 }
 
 // An election alone retires no route, because the same master may win it.
@@ -240,6 +257,7 @@ void MasterPort::on_accept(int fd, Transport) {
   if (connections() >= settings_.maxclients + kSpareArrivals || !fits_descriptor_budget(fd)) {
     if (settings_.transports.plain) send_at_once(fd, kTooManyClientsText);
     ::close(fd);
+    statistics_.count_too_many_clients();
     return acceptor_.count_refusal();
   }
   const auto done = [this](Arrival& arrival, int socket, const std::optional<Preface>& preface) {
@@ -256,8 +274,10 @@ void MasterPort::on_client(int fd) {
                        .until_ms = loop_.now_ms() + kWaitMostMs,
                        .has_tls = settings_.transports.needs_tls(fd)};
   if (is_serving()) return acceptor_.admit_later(new_client(fd, client.addresses, client.has_tls));
-  if (connections() + acceptor_.clients() >= settings_.maxclients)
+  if (connections() + acceptor_.clients() >= settings_.maxclients) {
+    statistics_.count_too_many_clients();
     return refuse(client, kTooManyClientsText);
+  }
   if (!client.addresses.loopback && settings_.protected_mode &&
       !server_.users.default_needs_password())
     return refuse(client, kProtectedModeText);
@@ -282,9 +302,13 @@ void MasterPort::dispatch_waiting() {
   }
 }
 
-// A TLS client could not read the reply.
 void MasterPort::refuse(const WaitingClient& client, Bytes reply) {
   acceptor_.count_refusal();
+  send_last_reply(client, reply);
+}
+
+// A TLS client could not read the reply.
+void MasterPort::send_last_reply(const WaitingClient& client, Bytes reply) {
   refusals_.add(loop_, scratch_, [this](Tunnel& refusal) { refusals_.retire(refusal); })
       .refuse(client.fd, client.has_tls ? Bytes() : reply);
 }

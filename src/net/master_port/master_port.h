@@ -19,6 +19,7 @@
 #include "net/acceptor.h"
 #include "net/master_port/arrival.h"
 #include "net/master_port/forwarded_clients.h"
+#include "net/master_port/port_statistics.h"
 #include "net/master_port/route.h"
 
 namespace cobnut::master_port {
@@ -68,7 +69,10 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   void on_preface(int fd, const Preface& preface);
   void admit_forwarded(int fd, const Preface& preface);
   void dispatch_waiting();
+  void expire_waiting(int64_t now_ms);
+  void count_long_waits(int64_t now_ms);
   void refuse(const WaitingClient& client, Bytes reply);
+  void send_last_reply(const WaitingClient& client, Bytes reply);
 
   Server& server_;
   Acceptor& acceptor_;
@@ -77,6 +81,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
 
   // -- its own thread
   Settings settings_;
+  PortStatistics statistics_{server_};
   std::vector<char> scratch_ = std::vector<char>(Tunnel::kReadBytes);
   std::deque<WaitingClient> waiting_;
   const Route::Parts parts_{loop_, *this, scratch_, settings_, [this](WaitingClient client) {
