@@ -16,6 +16,7 @@
 #include "cluster/safeguards.h"
 #include "config/seeds.h"
 #include "replication/replica/master_identity.h"
+#include "server_state/announced_address.h"
 #include "server_state/backup_state.h"
 #include "server_state/cluster_state.h"
 #include "server_state/cluster_view.h"
@@ -38,6 +39,7 @@ struct FailoverSettings {
   // A secret by which this member's master-port recognizes the other members (PeerView::token). It
   // has the form of a node id.
   std::string token;
+  AnnouncedAddress announced;
 };
 
 // The settings of the bus. They come from the cluster-* options and from the switches of DEBUG.

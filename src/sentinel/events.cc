@@ -30,7 +30,9 @@ std::vector<Event> EventSource::follow(const GroupView& view, const Settings& se
   follow_master(view, settings, events);
   if (!master_) return events;  // Every message has the address of a master.
   std::vector<Instance> replicas = instances_of(view, Role::kReplica);
-  std::erase_if(replicas, [&](const Instance& replica) { return is_same(replica, *master_); });
+  std::erase_if(replicas, [&](const Instance& replica) {
+    return replica.peer.announced.is_hidden || is_same(replica, *master_);
+  });
   follow_others(std::move(replicas), replicas_, settings, events);
   follow_others(instances_of(view, Role::kSentinel), sentinels_, settings, events);
   return events;

@@ -61,7 +61,9 @@ void reply_one(Call& call, const Instance& instance) {
 }
 
 void reply_all(Call& call, Role role) {
-  const std::vector<Instance> instances = instances_of(call.member.view(), role);
+  std::vector<Instance> instances = instances_of(call.member.view(), role);
+  if (role == Role::kReplica)
+    std::erase_if(instances, [](const Instance& each) { return each.peer.announced.is_hidden; });
   call.reply.array(instances.size());
   for (const Instance& instance : instances) reply_one(call, instance);
 }
@@ -72,7 +74,7 @@ void cmd_masters(Call& call) {
   const std::optional<PeerView>& last = standing.last_master();
   if (!standing.is_outside() || !last) return reply_all(call, Role::kMaster);
   call.reply.array(1);
-  reply_one(call, {.role = Role::kMaster, .peer = *last, .is_down = true});
+  reply_one(call, {.role = Role::kMaster, .peer = as_announced(*last), .is_down = true});
 }
 
 void cmd_master(Call& call) {
@@ -93,9 +95,10 @@ void cmd_master_address(Call& call) {
   if (turn_away_if_outside(call)) return;
   const PeerView* const master = call.member.view().master_peer();
   if (master == nullptr) return call.reply.null_array();
+  const PeerView announced = as_announced(*master);
   call.reply.array(2);
-  call.reply.bulk(master->host);
-  call.reply.bulk_integer(master->port_for(call.client.has_tls));
+  call.reply.bulk(announced.host);
+  call.reply.bulk_integer(announced.port_for(call.client.has_tls));
 }
 
 // Every member votes, so it counts as a Sentinel here even if it has no sentinel-port.

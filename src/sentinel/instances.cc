@@ -62,7 +62,8 @@ void add_master_fields(Fields& fields, const GroupView& view, const Settings& se
 
 // "?" and 0 are what Sentinel says while it does not know a replica's master.
 void add_replica_fields(Fields& fields, const Instance& replica, const GroupView& view, bool tls) {
-  const PeerView* const master = view.master_peer();
+  const std::vector<Instance> masters = instances_of(view, Role::kMaster);
+  const PeerView* const master = masters.empty() ? nullptr : &masters[0].peer;
   const bool has_link = master != nullptr && replica.peer.has_link && !replica.is_down;
   fields.insert(fields.end(),
                 {{"master-link-down-time", "0"},
@@ -94,10 +95,18 @@ std::string Instance::name(const Settings& settings, bool tls) const {
   return (is_ipv6 ? "[" + peer.host + "]" : peer.host) + ":" + std::to_string(port(tls));
 }
 
+PeerView as_announced(PeerView peer) {
+  if (!peer.announced.host.empty()) peer.host = peer.announced.host;
+  if (peer.announced.port != 0) peer.port = peer.announced.port;
+  if (peer.announced.tls_port != 0) peer.tls_port = peer.announced.tls_port;
+  return peer;
+}
+
 std::vector<Instance> instances_of(const GroupView& view, Role role) {
   std::vector<Instance> instances;
   for (const PeerView& peer : view.peers) {
-    if (has_role(view, peer, role)) instances.push_back({role, peer, is_down(view, peer, role)});
+    if (has_role(view, peer, role))
+      instances.push_back({role, as_announced(peer), is_down(view, peer, role)});
   }
   return instances;
 }

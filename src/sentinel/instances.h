@@ -28,6 +28,9 @@ struct Instance {
   std::string name(const Settings& settings, bool tls) const;
 };
 
+// Returns the peer with the address that it announces to clients.
+PeerView as_announced(PeerView peer);
+
 // Returns the instances with this role, in the order of failover-peers. There is at most one
 // master. The Sentinels are the other members that have a sentinel-port.
 std::vector<Instance> instances_of(const GroupView& view, Role role);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "server_state/announced_address.h"
 #include "server_state/cluster_view.h"
 
 namespace cobnut {
@@ -34,6 +35,7 @@ struct PeerView {
 
   // The settings in which it differs from this member, such as "users" or "maxmemory".
   std::vector<std::string> differences;
+  AnnouncedAddress announced;
 
   uint16_t port_for(bool tls) const { return client_port(port, tls_port, tls); }
 };

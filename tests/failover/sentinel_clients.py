@@ -5,7 +5,7 @@ from tests.harness import WAIT_SECONDS, Client, resp, until
 from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member
 
 from .planned import LONG_WAITS, hand_over
-from .sentinel import named_port, port_named_by, sentinel_of
+from .sentinel import named_port, port_named_by, rows_of, sentinel_of
 from .upgrades import make_master
 
 ADDRESS_QUESTION = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER_NAME)
@@ -118,3 +118,24 @@ def test_sentinel_users(group: Group) -> None:
         stranger.expect(f"AUTH {words}", "WRONGPASS *")
     stranger.expect("SENTINEL MASTERS", "NOAUTH *")
     assert "sentinel-port" in resp.as_text(member.ask("ACL", "LOG"))
+
+
+def test_announced_addresses(group: Group) -> None:
+    """sentinel-port gives clients the addresses that the members announce, and leaves out a hidden replica"""
+    group.form(flags=LONG_WAITS, timeout_ms=PATIENT_MS)
+    master, (shown, hidden) = group.master(), group.replicas()
+    master.order("CONFIG", "SET", "replica-announce-ip", "127.0.0.4", "replica-announce-port", 7001)
+    shown.order("CONFIG", "SET", "replica-announce-port", 7002)
+    hidden.order("CONFIG", "SET", "replica-announced", "no")
+
+    def replicas_at(client: Client) -> list[tuple[str, ...]]:
+        return [(row["ip"], row["port"], row["master-host"]) for row in rows_of(client, "REPLICAS")]
+
+    for member in group.members:
+        client = sentinel_of(group, member)
+        until(f"{member.name} lists one replica", lambda: replicas_at(client) == [(shown.host, "7002", "127.0.0.4")])
+        assert client.call(*ADDRESS_QUESTION) == [b"127.0.0.4", b"7001"]
+
+    make_master(group, hidden)
+    until("a hidden replica is named as the master", lambda: port_named_by(shown) == hidden.port)
+    group.await_whole()

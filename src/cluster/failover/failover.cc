@@ -207,6 +207,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .sentinel_port = settings.sentinel_port,
                        .master_port = settings.master_port,
                        .token = settings.token};
+  report.announced = settings.announced;
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
   if (peers_agree(bus) && state.peers.back().is_listed) return report;
   for (const auto& node : bus.members.all())

@@ -109,7 +109,8 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .has_link = is_current && report.has_link,
           .offset = report.offset,
           .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
-          .differences = differences_of(bus, peer)};
+          .differences = differences_of(bus, peer),
+          .announced = report.announced};
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "base/numbers.h"
 #include "cluster/bus_message.h"
+#include "cluster/failover/announcement.h"
 #include "cluster/nodes_text.h"
 #include "cluster/slot_sets.h"
 
@@ -34,6 +35,7 @@ std::string write_report(const PeerReport& report) {
     text += name + "=" + std::to_string(checksum) + ",";
   text += " ";
   for (const auto& [id, entry] : report.entries) text += id.text() + "=" + entry_text(entry) + ",";
+  text += " " + write_announcement(report.announced);
   return text;
 }
 
@@ -91,6 +93,7 @@ std::optional<PeerReport> read_report(Bytes text) {
   if (!is_valid || !is_node_id(report.token) || !read_fingerprints(word(), &report.fingerprints) ||
       !read_entries(word(), &report.entries))
     return std::nullopt;
+  report.announced = read_announcement(text);
   return report;
 }
 

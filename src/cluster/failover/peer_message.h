@@ -19,6 +19,7 @@
 
 #include "cluster/failover/membership_record.h"
 #include "config/seeds.h"
+#include "server_state/announced_address.h"
 
 namespace cobnut::cluster {
 
@@ -47,6 +48,7 @@ struct PeerReport {
   // Gives the address of each node of the sender's group. The sender fills it only while the
   // failover-peers of some member may lack a node.
   std::map<NodeId, Seed> entries;
+  AnnouncedAddress announced;  // a further word (announcement.h)
 
   bool operator==(const PeerReport&) const = default;
 };

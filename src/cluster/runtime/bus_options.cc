@@ -5,6 +5,7 @@
 #include "acl/user.h"
 #include "base/numbers.h"
 #include "base/random.h"
+#include "cluster/failover/announcement.h"
 #include "config/failover_options.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
@@ -34,7 +35,8 @@ FailoverSettings failover_settings_of(const Options& options) {
           .replicaof = master.size() == 2
                            ? admin_request::ReplicaOf{master[0], parse_int(master[1]).value_or(0)}
                            : admin_request::ReplicaOf{},
-          .token = token};
+          .token = token,
+          .announced = announcement_of(options)};
 }
 
 // Without a password, replication sends no AUTH and so acts as the default user. The bus does too.
