@@ -200,6 +200,7 @@ _cobnut_flags="
   --failover-vote-only
   --master-port
   --sentinel-port
+  --failover-plain-clients
   --sentinel-master-name
   --sentinel-requirepass
   --cluster-enabled
@@ -522,6 +523,7 @@ _cobnut() {
     --failover-vote-only) words="yes no" ;;
     --master-port) words="0" ;;
     --sentinel-port) words="0" ;;
+    --failover-plain-clients) words="yes no" ;;
     --cluster-enabled) words="yes no" ;;
     --cluster-port) words="0" ;;
     --cluster-node-timeout) words="15000" ;;
