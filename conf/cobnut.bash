@@ -203,6 +203,7 @@ _cobnut_flags="
   --failover-on-busy
   --master-port
   --sentinel-port
+  --failover-plain-clients
   --sentinel-master-name
   --sentinel-requirepass
   --cluster-enabled
@@ -527,6 +528,7 @@ _cobnut() {
     --failover-on-fault) words="yes no" ;;
     --master-port) words="0" ;;
     --sentinel-port) words="0" ;;
+    --failover-plain-clients) words="yes no" ;;
     --cluster-enabled) words="yes no" ;;
     --cluster-port) words="0" ;;
     --cluster-node-timeout) words="15000" ;;

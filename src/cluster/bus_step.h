@@ -17,6 +17,7 @@
 #include "cluster/safeguards.h"
 #include "config/seeds.h"
 #include "replication/replica/master_identity.h"
+#include "server_state/announced_address.h"
 #include "server_state/backup_state.h"
 #include "server_state/cluster_state.h"
 #include "server_state/cluster_view.h"
@@ -41,6 +42,7 @@ struct FailoverSettings {
   std::string token;
   bool gives_way = true;  // failover-on-fault
   uint32_t priority = 0;  // replica-priority. Among equal copies, the lowest one leads.
+  AnnouncedAddress announced;
 };
 
 // The settings of the bus. They come from the cluster-* options and from the switches of DEBUG.

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "resp/reply.h"
 #include "sentinel/settings.h"
+#include "sentinel/standing.h"
 #include "server_state/failover_group.h"
 
 namespace cobnut::sentinel {
@@ -19,12 +20,15 @@ namespace cobnut::sentinel {
 // All that a command can learn of the member, or ask of it.
 class Member {
  public:
-  // These two results stay valid and unchanged while a command runs.
+  // These three results stay valid and unchanged while a command runs.
   virtual const GroupView& view() const = 0;
+  virtual const Standing& standing() const = 0;
   virtual const Settings& settings() const = 0;
 
   virtual size_t connected_clients() const = 0;
   virtual int64_t uptime_seconds() const = 0;
+  // Whether the member's own port would accept this login.
+  virtual bool accepts_own_user(Bytes name, Bytes password) = 0;
   // Whether a client of the member's own port may run FAILOVER without a password.
   virtual bool is_failover_open() = 0;
   // Asks the bus for a handover. Session::end_handover() of this client gets the answer later.
@@ -42,6 +46,7 @@ struct Client {
   bool has_tls = false;
   int resp = 2;
   bool is_logged_in = false;  // It has sent the password, or has connected while there was none.
+  bool is_own_user = false;   // Its last login was as a user of the member, which may only ask.
   std::string password_hash;  // the hash of the password of its last login, or empty
   std::string name;
   Names channels, patterns;
@@ -80,6 +85,10 @@ inline int shown_size(Bytes arg) {
   constexpr size_t kShownMax = 128;
   return static_cast<int>(arg.size() < kShownMax ? arg.size() : kShownMax);
 }
+
+// Outside of a working group it closes the connection without a reply, and returns true. Libraries
+// then ask the next Sentinel. Several of them give up after nil or an error.
+bool turn_away_if_outside(Call& call);
 
 // Replies to the subcommand HELP. It lists the subcommands that have a summary.
 void reply_help(Call& call, std::span<const Command> subcommands);

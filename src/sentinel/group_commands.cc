@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,9 @@ constexpr Bytes kFailoverOption = "ERR Unknown failover option specified";
 constexpr Bytes kFailoverNeedsPassword =
     "NOPERM SENTINEL FAILOVER needs a password, because the server restricts FAILOVER. Send "
     "FAILOVER to the member's own port, or set sentinel-requirepass";
+constexpr Bytes kFailoverNeedsDefault =
+    "NOPERM Only the user default may send SENTINEL FAILOVER. Send FAILOVER to the member's own "
+    "port";
 constexpr Bytes kWatchesNoOthers =
     "ERR This port belongs to a member of a Cobnut failover group, which watches no other server. "
     "To change the members, set failover-peers at their own ports";
@@ -57,12 +61,21 @@ void reply_one(Call& call, const Instance& instance) {
 }
 
 void reply_all(Call& call, Role role) {
-  const std::vector<Instance> instances = instances_of(call.member.view(), role);
+  std::vector<Instance> instances = instances_of(call.member.view(), role);
+  if (role == Role::kReplica)
+    std::erase_if(instances, [](const Instance& each) { return each.peer.announced.is_hidden; });
   call.reply.array(instances.size());
   for (const Instance& instance : instances) reply_one(call, instance);
 }
 
-void cmd_masters(Call& call) { reply_all(call, Role::kMaster); }
+// An exporter asks CKQUORUM only for the masters in this list. Libraries skip one that is down.
+void cmd_masters(Call& call) {
+  const Standing& standing = call.member.standing();
+  const std::optional<PeerView>& last = standing.last_master();
+  if (!standing.is_outside() || !last) return reply_all(call, Role::kMaster);
+  call.reply.array(1);
+  reply_one(call, {.role = Role::kMaster, .peer = as_announced(*last), .is_down = true});
+}
 
 void cmd_master(Call& call) {
   if (check_name(call) && check_master(call))
@@ -78,12 +91,14 @@ void cmd_sentinels(Call& call) {
 }
 
 void cmd_master_address(Call& call) {
+  if (call.args[2] != call.member.settings().master_name) return call.reply.null_array();
+  if (turn_away_if_outside(call)) return;
   const PeerView* const master = call.member.view().master_peer();
-  if (master == nullptr || call.args[2] != call.member.settings().master_name)
-    return call.reply.null_array();
+  if (master == nullptr) return call.reply.null_array();
+  const PeerView announced = as_announced(*master);
   call.reply.array(2);
-  call.reply.bulk(master->host);
-  call.reply.bulk_integer(master->port_for(call.client.has_tls));
+  call.reply.bulk(announced.host);
+  call.reply.bulk_integer(announced.port_for(call.client.has_tls));
 }
 
 // Every member votes, so it counts as a Sentinel here even if it has no sentinel-port.
@@ -114,6 +129,10 @@ void cmd_myid(Call& call) { call.reply.bulk(own_id(call.member.view())); }
 // A connection outlives a change of the password, so being logged in is not enough here. False: the
 // reply is an error.
 bool check_failover_permission(Call& call) {
+  if (call.client.is_own_user) {
+    call.reply.error(kFailoverNeedsDefault);
+    return false;
+  }
   const acl::User& user = call.member.settings().user;
   const std::string& hash = call.client.password_hash;
   if (user.needs_password() ? !hash.empty() && user.accepts(hash) : call.member.is_failover_open())
@@ -199,7 +218,7 @@ constexpr Command kSubcommands[] = {
     {"sentinel|failover", -3, cmd_failover, "Hand over to a replica, without losing a write.",
      kName},
     {"sentinel|get-master-addr-by-name", 3, cmd_master_address,
-     "Return the host and port of the master, or nil while there is none.", kName},
+     "Return the host and port of the master, or nil during an election.", kName},
     {"sentinel|master", 3, cmd_master, "Show the state of the master.", kName},
     {"sentinel|masters", 2, cmd_masters, "Show a list with the master, if there is one."},
     {"sentinel|myid", 2, cmd_myid, "Return the id of this member."},

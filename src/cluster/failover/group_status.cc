@@ -109,7 +109,8 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
           .differences = differences_of(bus, peer),
           .ip = peer.ip,
-          .bus_port = peer.entry.bus_port};
+          .bus_port = peer.entry.bus_port,
+          .announced = report.announced};
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "acl/user.h"
 #include "base/numbers.h"
 #include "base/random.h"
+#include "cluster/failover/announcement.h"
 #include "config/failover_options.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
@@ -36,7 +37,8 @@ FailoverSettings failover_settings_of(const Options& options) {
                            : admin_request::ReplicaOf{},
           .token = token,
           .gives_way = options.failover_on_fault,
-          .priority = static_cast<uint32_t>(options.replica_priority)};
+          .priority = static_cast<uint32_t>(options.replica_priority),
+          .announced = announcement_of(options)};
 }
 
 // Without a password, replication sends no AUTH and so acts as the default user. The bus does too.

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -23,7 +24,7 @@ constexpr int64_t kTickMs = 100;
 constexpr size_t kSpareArrivals = 16;
 
 Settings settings_of(const Options& options) {
-  return {.tls = options.tls_replication || options.port == 0,
+  return {.transports = FrontTransports::of(options),
           .protected_mode = options.protected_mode,
           .maxclients = static_cast<size_t>(options.maxclients),
           .tcp_keepalive = options.tcp_keepalive,
@@ -36,6 +37,13 @@ bool send_at_once(int fd, Bytes bytes) {
 }
 
 bool accept_preface(int fd) { return send_at_once(fd, {&kPrefaceAccepted, 1}); }
+
+std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses, bool has_tls) {
+  std::shared_ptr<ClientInfo> client = describe_client(fd, addresses);
+  client->tls = has_tls;
+  client->wants_master = true;
+  return client;
+}
 
 // A client that has timed out may have sent its request again elsewhere, so this copy must not run
 // seconds later. One that closes its sending side at once, as nc does, is served if it did not
@@ -155,7 +163,8 @@ void MasterPort::stop_now() {
 // ---- the turn
 
 bool MasterPort::before_poll() {
-  const bool has_work = connections() > 0 || !routes_.empty() || listeners_tick_ms_ != 0;
+  const bool has_work = connections() > 0 || !routes_.empty() || listeners_tick_ms_ != 0 ||
+                        statistics_.has_long_waits();
   if (ends_ && connections() == 0) {
     loop_.stop();
     return false;
@@ -186,28 +195,45 @@ void MasterPort::on_alarm() {
   arrivals_.each([&](Arrival& arrival) { arrival.tick(now_ms); });
   refusals_.each([&](Tunnel& refusal) { refusal.tick(now_ms); });
   routes_.each([&](Route& route) { route.tick(now_ms); });
-  // Clients that have come back from a route are in no order.
-  for (WaitingClient& client : std::exchange(waiting_, {})) {
-    if (now_ms < client.until_ms) {
-      waiting_.push_back(std::move(client));
-    } else {
-      refuse(client.fd, kNoMasterText);
-    }
+  if (!is_stopping_) {
+    expire_waiting(now_ms);
+    count_long_waits(now_ms);
   }
   dispatch_waiting();
 }
 
+// Clients that have come back from a route are in no order.
+void MasterPort::expire_waiting(int64_t now_ms) {
+  for (WaitingClient& client : std::exchange(waiting_, {})) {
+    if (now_ms < client.until_ms) {
+      waiting_.push_back(std::move(client));
+    } else {
+      statistics_.count_master_down();
+      send_last_reply(client, kNoMasterText);
+    }
+  }
+}
+
+void MasterPort::count_long_waits(int64_t now_ms) {
+  const auto has_waited_long = [now_ms](const WaitingClient& client) {
+    return now_ms - (client.until_ms - kWaitMostMs) >= kLongWaitMs;
+  };
+  statistics_.set_long_waits(static_cast<size_t>(std::ranges::count_if(waiting_, has_waited_long)));
+}
+
 // An election alone retires no route, because the same master may win it.
 void MasterPort::follow_view() {
-  view_ = server_.cluster.group->view();
+  const FailoverGroup::View before = std::exchange(view_, server_.cluster.group->view());
+  if (!is_stopping_ && forwarded_.dismiss_lost(*before, *view_)) acceptor_.kick_loops();
   follow_stop();
   routes_.each([this](Route& route) { route.follow(*view_); });
   const PeerView* const master = view_->master_peer();
   if (route_ != nullptr &&
       (view_->is_cut_off() || (master != nullptr && !route_->leads_to(*master))))
     retire_route();
-  if (route_ == nullptr && master != nullptr && !master->is_myself && !is_stopping_)
-    route_ = &routes_.add(parts_, *master);
+  if (route_ != nullptr || master == nullptr || master->is_myself || is_stopping_) return;
+  const PeerView* const myself = view_->myself();
+  route_ = &routes_.add(parts_, *master, myself != nullptr ? Bytes(myself->token) : Bytes());
 }
 
 void MasterPort::retire_route() {
@@ -229,8 +255,9 @@ bool MasterPort::is_serving() const {
 
 void MasterPort::on_accept(int fd, Transport) {
   if (connections() >= settings_.maxclients + kSpareArrivals || !fits_descriptor_budget(fd)) {
-    if (!settings_.tls) send_at_once(fd, kTooManyClientsText);
+    if (settings_.transports.plain) send_at_once(fd, kTooManyClientsText);
     ::close(fd);
+    statistics_.count_too_many_clients();
     return acceptor_.count_refusal();
   }
   const auto done = [this](Arrival& arrival, int socket, const std::optional<Preface>& preface) {
@@ -242,13 +269,19 @@ void MasterPort::on_accept(int fd, Transport) {
 
 // A member that forwards applies its own limits. The master applies its limits too.
 void MasterPort::on_client(int fd) {
-  SocketAddresses addresses = peer_of(fd, false);
-  if (is_serving()) return acceptor_.admit_later(new_client(fd, addresses));
-  if (connections() + acceptor_.clients() >= settings_.maxclients)
-    return refuse(fd, kTooManyClientsText);
-  if (!addresses.loopback && settings_.protected_mode && !server_.users.default_needs_password())
-    return refuse(fd, kProtectedModeText);
-  waiting_.push_back({fd, std::move(addresses), loop_.now_ms() + kWaitMostMs});
+  WaitingClient client{.fd = fd,
+                       .addresses = peer_of(fd, false),
+                       .until_ms = loop_.now_ms() + kWaitMostMs,
+                       .has_tls = settings_.transports.needs_tls(fd)};
+  if (is_serving()) return acceptor_.admit_later(new_client(fd, client.addresses, client.has_tls));
+  if (connections() + acceptor_.clients() >= settings_.maxclients) {
+    statistics_.count_too_many_clients();
+    return refuse(client, kTooManyClientsText);
+  }
+  if (!client.addresses.loopback && settings_.protected_mode &&
+      !server_.users.default_needs_password())
+    return refuse(client, kProtectedModeText);
+  waiting_.push_back(std::move(client));
 }
 
 void MasterPort::dispatch_waiting() {
@@ -258,29 +291,26 @@ void MasterPort::dispatch_waiting() {
     return;
   for (WaitingClient& client : std::exchange(waiting_, {})) {
     if (is_stopping_) {
-      refuse(client.fd, {});
+      refuse(client, {});
     } else if (has_given_up(client, loop_.now_ms())) {
       ::close(client.fd);
     } else if (serves) {
-      acceptor_.admit_later(new_client(client.fd, client.addresses));
+      acceptor_.admit_later(new_client(client.fd, client.addresses, client.has_tls));
     } else {
       route_->forward(std::move(client));
     }
   }
 }
 
-// A TLS client could not read the reply.
-void MasterPort::refuse(int fd, Bytes reply) {
+void MasterPort::refuse(const WaitingClient& client, Bytes reply) {
   acceptor_.count_refusal();
-  refusals_.add(loop_, scratch_, [this](Tunnel& refusal) { refusals_.retire(refusal); })
-      .refuse(fd, settings_.tls ? Bytes() : reply);
+  send_last_reply(client, reply);
 }
 
-std::shared_ptr<ClientInfo> MasterPort::new_client(int fd, const SocketAddresses& addresses) const {
-  std::shared_ptr<ClientInfo> client = describe_client(fd, addresses);
-  client->tls = settings_.tls;
-  client->wants_master = true;
-  return client;
+// A TLS client could not read the reply.
+void MasterPort::send_last_reply(const WaitingClient& client, Bytes reply) {
+  refusals_.add(loop_, scratch_, [this](Tunnel& refusal) { refusals_.retire(refusal); })
+      .refuse(client.fd, client.has_tls ? Bytes() : reply);
 }
 
 // ---- connections from forwarders
@@ -292,12 +322,12 @@ void MasterPort::on_preface(int fd, const Preface& preface) {
   if (myself == nullptr || !presents_token(preface, myself->token)) {
     problem = "its token is wrong";
   } else if (preface.kind == Preface::Kind::kEnd) {
-    dismiss_route(preface.route);
+    if (forwarded_.dismiss_routes(preface.route)) acceptor_.kick_loops();
     accept_preface(fd);
   } else if (!is_serving()) {
     problem = "this member is not the master";
-  } else if (preface.tls != settings_.tls) {
-    problem = "only one of the two members uses TLS on master-port";
+  } else if (!settings_.transports.takes(preface.tls)) {
+    problem = preface.tls ? "this member has no tls-port" : "this member takes only TLS clients";
   } else if (accept_preface(fd)) {
     return admit_forwarded(fd, preface);
   }
@@ -313,21 +343,9 @@ void MasterPort::admit_forwarded(int fd, const Preface& preface) {
   SocketAddresses addresses = peer_of(fd, false);
   addresses.address = preface.address;
   addresses.loopback = addresses.loopback && preface.is_local;
-  std::shared_ptr<ClientInfo> client = new_client(fd, addresses);
-  if (forwarded_.size() > 2 * forwarded_pruned_) {
-    std::erase_if(forwarded_, [](const Forwarded& each) { return each.client.expired(); });
-    forwarded_pruned_ = forwarded_.size();
-  }
-  forwarded_.push_back({preface.route, client});
+  std::shared_ptr<ClientInfo> client = new_client(fd, addresses, preface.tls);
+  forwarded_.add(preface.route, client);
   acceptor_.admit_later(std::move(client));
-}
-
-void MasterPort::dismiss_route(const std::string& route) {
-  for (const Forwarded& each : forwarded_) {
-    if (each.route != route) continue;
-    if (const std::shared_ptr<ClientInfo> client = each.client.lock()) client->dismiss();
-  }
-  acceptor_.kick_loops();
 }
 
 }  // namespace cobnut::master_port

@@ -15,9 +15,11 @@
 #include <vector>
 
 #include "base/thread.h"
+#include "io/owned.h"
 #include "net/acceptor.h"
 #include "net/master_port/arrival.h"
-#include "net/master_port/owned.h"
+#include "net/master_port/forwarded_clients.h"
+#include "net/master_port/port_statistics.h"
 #include "net/master_port/route.h"
 
 namespace cobnut::master_port {
@@ -46,12 +48,6 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   void begin_stop();
 
  private:
-  // A client that a forwarder has brought to this master.
-  struct Forwarded {
-    std::string route;
-    std::weak_ptr<ClientInfo> client;
-  };
-
   void wake() override { loop_.wake(); }
   bool before_poll() override;
   void after_poll() override;
@@ -72,10 +68,11 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   void on_client(int fd);
   void on_preface(int fd, const Preface& preface);
   void admit_forwarded(int fd, const Preface& preface);
-  void dismiss_route(const std::string& route);
   void dispatch_waiting();
-  void refuse(int fd, Bytes reply);
-  std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses) const;
+  void expire_waiting(int64_t now_ms);
+  void count_long_waits(int64_t now_ms);
+  void refuse(const WaitingClient& client, Bytes reply);
+  void send_last_reply(const WaitingClient& client, Bytes reply);
 
   Server& server_;
   Acceptor& acceptor_;
@@ -84,6 +81,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
 
   // -- its own thread
   Settings settings_;
+  PortStatistics statistics_{server_};
   std::vector<char> scratch_ = std::vector<char>(Tunnel::kReadBytes);
   std::deque<WaitingClient> waiting_;
   const Route::Parts parts_{loop_, *this, scratch_, settings_, [this](WaitingClient client) {
@@ -97,8 +95,7 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   Owned<Tunnel> refusals_;
   Owned<Route> routes_;
   Route* route_ = nullptr;  // the one that is not retired
-  std::vector<Forwarded> forwarded_;
-  size_t forwarded_pruned_ = 0;  // the size of forwarded_ after the departed were last removed
+  ForwardedClients forwarded_;
   int64_t ticked_ms_ = 0;
   int64_t listeners_tick_ms_ = 0;  // when the listeners need a tick; 0: they need none
   bool expects_stop_ = false;

@@ -28,8 +28,10 @@ std::string host_of(const std::string& address) {
 
 }  // namespace
 
-Route::Route(const Parts& parts, PeerView master)
-    : parts_(parts), master_(std::move(master)), id_(random_hex(kIdDigits)) {
+Route::Route(const Parts& parts, PeerView master, Bytes own_token)
+    : parts_(parts),
+      master_(std::move(master)),
+      id_(route_prefix(own_token) + random_hex(kIdDigits)) {
   if (master_.master_port != 0) return;
   log::warning("net", "the master %s has no master-port, so no client can be forwarded to it",
                printable(master_.host).c_str());
@@ -91,7 +93,7 @@ void Route::note_failure() {
 void Route::forward(WaitingClient client) {
   const Preface preface{.token = encode_token(master_.token),
                         .route = id_,
-                        .tls = parts_.settings.tls,
+                        .tls = client.has_tls,
                         .is_local = client.addresses.loopback,
                         .address = client.addresses.address};
   auto done = [this, client = std::move(client)](Handshake& handshake, int master) {
