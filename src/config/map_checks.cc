@@ -93,7 +93,7 @@ std::string map_problem(const MapDefinition& map, const Options& options) {
     return "its appendfsync is stronger than the server's: raise the server's option appendfsync";
   if (map.backup_count > backup_count_of(options))
     return "its backup-count is above the server's: raise the server's option backup-count";
-  if (!map.persistence && backup_count_of(options) > 0) {
+  if (!is_logged(map, options) && backup_count_of(options) > 0) {
     return "persistence must be on while the server's backup-count is above 0, since a backup "
            "must restart with all keys";
   }
@@ -128,6 +128,10 @@ void add_warnings(const MapDefinition& map, const Options& options,
         "it refuses writes when it is full, since maxmemory-policy is noeviction: set eviction");
   if (!options.appendonly && (!map.persistence || map.appendfsync))
     warning("persistence and appendfsync have no effect while appendonly is no");
+  if (options.appendonly && !map.persistence && is_logged(map, options))
+    warning(
+        "its keys are written to the AOF although persistence is off, since a member of a "
+        "failover group must restart with all keys");
   if (map.backup_count > 0 && map.backup_count < backup_count_of(options))
     warning(
         "its replies wait for as many synchronous replicas as the server's: only backup-count 0 "
@@ -150,6 +154,11 @@ void add_warnings(const MapDefinition& map, const Options& options,
 }
 
 }  // namespace
+
+// A copy whose AOF lacks keys would count as empty after a restart.
+bool is_logged(const MapDefinition& map, const Options& options) {
+  return map.persistence || options.has_failover_group();
+}
 
 Status check_map(const MapDefinition& map, const Options& options) {
   const std::string problem = map_problem(map, options);

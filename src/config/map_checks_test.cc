@@ -31,6 +31,15 @@ TEST_CASE("a map can only be weaker than the server") {
   CHECK(misfit_in("backup-count 1\nmap a* persistence no").starts_with("map 'a*': persistence"));
 }
 
+TEST_CASE("a failover group logs a map without persistence, and says so") {
+  const std::string member = "failover-peers \"a:1 b:1 c:1\"\nappendonly yes\n";
+  CHECK(misfit_in(member + "map a* persistence no").empty());
+  CHECK(misfit_in(member + "backup-count 2\nmap a* persistence no").empty());
+  CHECK(warnings_in(member + "map a* persistence no").ends_with("must restart with all keys"));
+  CHECK(warnings_in(member + "map a* persistence yes").empty());
+  CHECK(warnings_in("appendonly yes\nmap a* persistence no").empty());
+}
+
 TEST_CASE("a map needs its database, and a maxmemory for a share of it") {
   CHECK(misfit_in("map db:15\nmap db:16").starts_with("map 'db:16': the server has no such"));
   CHECK(misfit_in("map a* max-size 1%").ends_with("the server has no maxmemory"));

@@ -226,7 +226,8 @@ constexpr MapField kMapFields[] = {
      .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.persistence); },
      .text = [](const Map& map) { return std::string(map.persistence ? "yes" : "no"); },
      .allowed = "yes or no",
-     .doc = "Whether the keys are written to the append-only log."},
+     .doc = "Whether the keys are written to the append-only log. In a failover group they always "
+            "are."},
     {.name = "appendfsync",
      .read = [](Map& map,
                 Bytes text) { return read_enumerator(kMapFsyncNames, text, map.appendfsync); },

@@ -42,6 +42,8 @@ std::vector<std::string> map_args(const MapDefinition& map);
 const MapDefinition* find_map(const Options& options, Bytes name);  // nullptr: there is none
 // The limit in bytes under these options. 0: the map has none, or its limit is a number of keys.
 uint64_t map_bytes_max(const MapDefinition& map, const Options& options);
+// Whether the AOF gets the map's keys. In a failover group it does, even without persistence.
+bool is_logged(const MapDefinition& map, const Options& options);
 
 // Whether the map fits the other options. The error names the map, and the option to change.
 Status check_map(const MapDefinition& map, const Options& options);

@@ -38,7 +38,7 @@ EvictionSettings eviction_settings(const Options& options) {
 
 Awaits awaits_of(const MapDefinition& map, const Options& options) {
   Awaits awaits = map.backup_count == 0 ? kAwaitsNothing : kAwaitsBackups;
-  if (!map.persistence) return awaits;
+  if (!is_logged(map, options)) return awaits;
   const AppendFsync own = map.appendfsync.value_or(options.appendfsync);
   if (own == AppendFsync::kAlways || own == options.appendfsync)
     awaits |= kAwaitsDisk | kAwaitsKernel;
@@ -68,7 +68,7 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
           .names_eviction = eviction.has_value(),
           .order = eviction ? kOrders[static_cast<size_t>(*eviction)] : of_server.order,
           .only_expiring = eviction ? eviction == MapEviction::kTtl : of_server.only_expiring,
-          .is_logged = map.persistence,
+          .is_logged = is_logged(map, options),
           .is_tiered = map.tier,
           .awaits = awaits_of(map, options)};
 }

@@ -208,7 +208,6 @@ def test_options_at_start(group: Group) -> None:
              ([*member, "--sentinel-port", "17001"], "the cluster bus has the same port"),
              ([*member, "--sentinel-master-name", "my master"], "without spaces"),
              ([*member, "--failover-vote-only", "yes", "--replicaof", "127.0.0.1", "7000"], "follows no master"),
-             ([*member, "--map", "page:* persistence no"], "persistence must be on"),
              (["--failover-peers", PEERS, "--port", "60000"], "set cluster-port"),
              (["--master-port", "7100"], "set failover-peers"),
              (["--sentinel-port", "7100"], "set failover-peers"),
