@@ -127,6 +127,7 @@ enum CommandFlag : uint64_t {
   kCountsKeys = 1ull << 52,
   kDrawsKey = 1ull << 53,
   kListsKeys = 1ull << 54,
+  kPops = 1ull << 55,  // it only removes elements from one of its keys, and returns them (I54)
 };
 
 // How a command finds its shards.

@@ -45,6 +45,13 @@ const Option kBackupRows[] = {
      .doc = "After 5 seconds without confirmation from enough synchronous replicas, waiting "
             "replies become errors and writes are refused. Off: they are acknowledged without it."},
     {.table = "backups",
+     .name = "pops-wait-for-backups",
+     .field = &Options::pops_wait_for_backups,
+     .runtime = true,
+     .ours = true,
+     .doc = "Whether the reply of a pop, such as BRPOP, waits until synchronous replicas have that "
+            "pop. Set no for job queues: a failover then repeats a job instead of losing it."},
+    {.table = "backups",
      .name = "failover-after",
      .field = &Options::failover_after,
      .unit = OptionUnit::kMilliseconds,

@@ -39,6 +39,7 @@
 #include "executor/stores/store_gate.h"
 #include "executor/tier/tier_gate.h"
 #include "executor/waits/key_waits.h"
+#include "executor/waits/plain_pops.h"
 #include "keyspace/maps/map_table.h"
 #include "keyspace/read_context.h"
 #include "keyspace/scopes.h"
@@ -131,7 +132,11 @@ Outcome Call::perform_recorded(Function function) {
     function(cx);
   }
   if (effects == nullptr) return Outcome::kRan;
-  effects->end_command(cx, request_.args);
+  if (cx.spec.flags & kPops) [[unlikely]] {
+    end_pop_command(cx, request_);
+  } else {
+    effects->end_command(cx, request_.args);
+  }
   if (effects->has_weaker_maps()) effects->note_touched(request_, awaits_of_keys(*effects));
   if (client_.tracks_reads) note_tracked_reads(cx, request_.args);
   return Outcome::kRan;

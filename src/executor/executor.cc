@@ -367,9 +367,10 @@ void Executor::send_to_wait(const Request& request) {
     if (std::ranges::find(refused_, &request) != refused_.end()) continue;
     if (writes && !written) written = position_of_write(*request.spec, server_);
     const Awaits awaits = home_.locks.take_awaits(request);
-    request.session->reply_needs.add_positions(needs, awaits);
+    const AwaitedPositions own = home_.locks.take_needs(request, needs);
+    request.session->reply_needs.add_positions(own, awaits);
     if (writes) request.session->reply_needs.add_write(*written, awaits);
-    if (awaits == kAwaitsAll) gated = &request;
+    if (awaits == kAwaitsAll && own.backups == needs.backups) gated = &request;
   }
 }
 
@@ -431,7 +432,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   const AwaitedPositions needs = home_.locks.take_log_needs();
   if (reply_reveals_keys(*request.spec, server_.backups) && refused_.empty()) {
     const Awaits awaits = home_.locks.take_awaits(request);
-    session.reply_needs.add_positions(needs, awaits);
+    session.reply_needs.add_positions(home_.locks.take_needs(request, needs), awaits);
     session.reply_needs.add_write(position_of_write(*request.spec, server_), awaits);
   }
   if (session.state() == Session::State::kBlocked) home_.blocked.block(session);

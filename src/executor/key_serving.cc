@@ -35,7 +35,7 @@ class ServedMessage final : public Message {
     client.needs_acl_check |= wait_->info->has_new_rights();
     Call call(server, request, client, held, output_);
     call.serve(wait_->taker, key);
-    if (held.effects != nullptr) awaits_ = held.effects->take_awaits(request);
+    if (held.effects != nullptr) take_needs(*held.effects, request);
     took_ns_ = call.took_ns();
     error_tag_ = call.reply.error_tag();
     output_.close();
@@ -49,16 +49,27 @@ class ServedMessage final : public Message {
   }
   void deliver() override {
     if (lease_losses_) wait_->home->gate.check(*wait_->info->session, *lease_losses_);
+    if (pop_position_) {
+      wait_->info->session->reply_needs.add_positions({.backups = *pop_position_}, awaits_);
+      awaits_ &= kAwaitsDisk | kAwaitsKernel;
+    }
     wait_->home->blocked.served(*wait_, output_, took_ns_, error_tag_, awaits_);
     delete this;
   }
 
  private:
+  void take_needs(Effects& effects, const Request& request) {
+    awaits_ = effects.take_awaits(request);
+    pop_position_ = effects.take_plain_pop(request);
+    if (pop_position_ == Effects::kOwnPosition) effects.resolve_later(*pop_position_);
+  }
+
   const std::shared_ptr<KeyWait> wait_;
   Output output_;
   uint64_t took_ns_ = 0;
   std::string error_tag_;
   Awaits awaits_ = kAwaitsAll;
+  std::optional<uint64_t> pop_position_;  // all that a plain pop needs of the backups (I54)
   std::optional<uint32_t> lease_losses_;  // if the reply depends on the lease (reply_gate.h)
 };
 

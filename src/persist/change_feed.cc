@@ -26,6 +26,16 @@ bool comes_from_store(Event event) {
   return event == Event::kLoaded || event == Event::kInvalidated || event == Event::kOutdated;
 }
 
+// `change` is nullptr for an outbox entry. REQUIRES: the shard's position is not raised yet.
+[[gnu::noinline]] void note_for_pops(Shard& shard, const Key& key, const Effects::Change* change,
+                                     uint64_t position) {
+  if (shard.pop_needs == nullptr) return;
+  PopNeeds& needs = *shard.pop_needs;
+  needs.follow(shard.log_needs.backups);
+  if (change != nullptr && change->is_plain_pop) return needs.note_pop(position);
+  needs.note_write(key.position, position);
+}
+
 }  // namespace
 
 void ChangeFeed::add_reader(StreamReader& reader, Follower* follower) {
@@ -94,10 +104,14 @@ void ChangeFeed::on_changes(const Effects& effects) {
 
 void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   const AwaitedPositions after = AwaitedPositions::both(position);
-  const auto raise = [&](int db, const Key& key) {
+  const bool has_pop_needs = server_.backups.has_pop_needs.load();
+  const auto raise = [&](int db, const Key& key, const Effects::Change* change) {
     const Awaits awaits =
         effects.has_weaker_maps() ? effects.maps().policy_of(db, key.bytes).awaits : kAwaitsAll;
-    server_.shards.of(key.position).log_needs.raise(after, awaits);
+    Shard& shard = server_.shards.of(key.position);
+    if (has_pop_needs && (awaits & kAwaitsBackups)) [[unlikely]]
+      note_for_pops(shard, key, change, position);
+    shard.log_needs.raise(after, awaits);
   };
   // No map weakens what a record without a key waits for.
   bool all =
@@ -105,11 +119,14 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
     if (!change.is_whole() && !comes_from_store(change.event) && !is_expiry(change, effects.maps()))
-      raise(change.db, change.key);
+      raise(change.db, change.key, &change);
   }
-  for (const Key& key : effects.outbox_puts()) raise(0, key);
+  for (const Key& key : effects.outbox_puts()) raise(0, key, nullptr);
   if (!all) return;
-  for (Shard* shard : effects.shards()) shard->log_needs = after;
+  for (Shard* shard : effects.shards()) {
+    shard->log_needs = after;
+    shard->pop_needs.reset();  // the next pop starts from log_needs
+  }
 }
 
 uint64_t ChangeFeed::write_replica_set_record(Bytes name, Bytes value) {

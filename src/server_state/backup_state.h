@@ -64,6 +64,7 @@ class BackupState {
   }
 
   std::atomic<bool> gates_replies{false};      // replies wait for backups
+  std::atomic<bool> has_pop_needs{false};      // some shard may have Shard::pop_needs
   std::atomic<uint64_t> answered{0};           // the position up to which enough copies have all
   std::atomic<Fate> unanswered{Fate::kWaits};  // the fate of what comes after it
   // The positions that were not answered when this node stopped being a master.

@@ -215,7 +215,9 @@ void Maps::install(const MapTablePointer& after) {
   const bool raises = before->sets().weaker != 0 && server_.backups.replies_wait();
   for (Shard* shard : server_.shards) {
     shard->keyspace.set_maps(after);
-    if (raises) shard->log_needs = AwaitedPositions::both(server_.aof.log->appended());
+    if (!raises) continue;
+    shard->log_needs = AwaitedPositions::both(server_.aof.log->appended());
+    shard->pop_needs.reset();
   }
   for (MapNumber map = 1; map < kMapNumbers; map++) {
     if ((*before)[map].name == (*after)[map].name) continue;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "shard/awaited_positions.h"
 #include "shard/fetches.h"
 #include "shard/outbox.h"
+#include "shard/pop_needs.h"
 #include "shard/row_origins.h"
 #include "shard/shard_lock.h"
 #include "types/hash/hash_repacker.h"
@@ -103,6 +105,7 @@ struct alignas(64) Shard {
   Fetches fetches{keyspace};
   Outbox outbox;
   RowOrigins origins;
+  std::unique_ptr<PopNeeds> pop_needs;  // nullptr until a plain pop needs it
   // Keys that are dropped from memory when the request that wrote them ends
   // (executor/stores/own_writes.h).
   std::set<std::string> written_rows;

@@ -23,7 +23,7 @@ constexpr Bytes kOptionsOfData[] = {
     // These decide which data are kept.
     "appendonly", "appendfsync", "save", "backup-count", "async-backup-count",
     "fail-on-indeterminate", "min-replicas-to-write", "min-replicas-max-lag", "archive-url",
-    "archive-keep", "archive-interval",
+    "archive-keep", "archive-interval", "pops-wait-for-backups",
     // These decide how much fits.
     "maxmemory", "maxmemory-policy", "maxmemory-clients", "tier-size", "databases", "maxclients",
     "proto-max-bulk-len", "client-query-buffer-limit", "client-output-buffer-limit",

@@ -55,6 +55,7 @@ void Effects::begin(const ChangeListeners& listeners) {
   ASSERT(listeners_ == nullptr);
   listeners_ = &listeners;
   weaker_replies_.clear();
+  plain_pops_.clear();
 }
 
 // All shards have the same, so the first one tells.
@@ -100,6 +101,7 @@ AwaitedPositions Effects::finish_records() {
   AwaitedPositions needs;
   for (const Shard* shard : attached_) needs.raise(shard->log_needs);
   for (const Shard* shard : shared_) needs.raise(shard->log_needs);
+  for (; !unresolved_.empty(); unresolved_.pop_back()) *unresolved_.back() = needs.backups;
   return needs;
 }
 

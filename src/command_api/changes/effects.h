@@ -80,7 +80,8 @@ class Effects final : public MutationListener {
   struct Change {
     Mutation::Kind kind;
     Event event;
-    bool made;  // there was no such key before
+    bool made;                  // there was no such key before
+    bool is_plain_pop = false;  // later plain pops do not wait for it (I54)
     uint16_t db;
     Key key;
     uint64_t by = 0;  // the id of the client; 0: the key has expired or was evicted
@@ -206,6 +207,22 @@ class Effects final : public MutationListener {
   void note_touched(Awaits awaits) { touched_ |= awaits; }
   void note_touched(const Request& request, Awaits awaits);
   Awaits take_awaits(const Request& request);
+  // With pops-wait-for-backups no: the command that has just ended was a plain pop, and has made
+  // the changes from `first_change` on. Its reply needs the backups only up to `position` (I54).
+  static constexpr uint64_t kOwnPosition = UINT64_MAX;  // the changes since begin() will get it
+  void note_plain_pop(const Request& request, size_t first_change, uint64_t position);
+  // Returns that position once, if the request was a plain pop. It works until the next begin().
+  std::optional<uint64_t> take_plain_pop(const Request& request) {
+    return plain_pops_.empty() ? std::nullopt : take_noted_pop(request);
+  }
+  // Returns the request's part of what finish() has returned. It calls take_plain_pop().
+  AwaitedPositions take_needs(const Request& request, AwaitedPositions needs) {
+    if (const std::optional<uint64_t> position = take_plain_pop(request))
+      needs.backups = std::min(needs.backups, *position);
+    return needs;
+  }
+  // finish() replaces this kOwnPosition by the real one, before it posts any message.
+  void resolve_later(uint64_t& position) { unresolved_.push_back(&position); }
   // The records between these calls are replayed atomically. The calls nest: EXEC may run scripts.
   void begin_transaction() { transaction_depth_++; }
   void end_transaction() { joins_ &= --transaction_depth_ > 0; }
@@ -304,6 +321,8 @@ class Effects final : public MutationListener {
   void restart_unchanged(Keys& keys);
   void write_for_maps(Keyspace& home, const Change& change);
   bool log_may_lack(int db, const Key& key) const;
+  // -- effects_pops.cc
+  std::optional<uint64_t> take_noted_pop(const Request& request);
   // -- effects_renames.cc
   bool log_holds(int db, const Key& key) const;
   void swap_moved_in(uint16_t db_a, uint16_t db_b);
@@ -339,6 +358,9 @@ class Effects final : public MutationListener {
   Tickets tickets_;
   using WeakerReply = std::pair<const Request*, Awaits>;
   std::vector<WeakerReply> weaker_replies_;
+  using PlainPop = std::pair<const Request*, uint64_t>;
+  std::vector<PlainPop> plain_pops_;
+  std::vector<uint64_t*> unresolved_;
 
   // -- the current command
   uint64_t client_ = 0;

@@ -252,7 +252,7 @@ constexpr CommandSpec kListMoveRows[] = {
     {.name = "lmpop",
      .run = cmd_lmpop,
      .arity = -4,
-     .flags = kWrite | kMovableKeys,
+     .flags = kWrite | kMovableKeys | kPops,
      .keys = {.first = 2, .last = 0, .step = 1, .count_at = 1},
      .key_flags = "RW access delete",
      .since = "7.0.0",

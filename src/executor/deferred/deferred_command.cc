@@ -225,7 +225,7 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   if (!must_wait_) server.tracking.set_fence(*client.info);
   const AwaitedPositions needs = effects.finish_records();
   const Awaits awaits = effects.take_awaits(request);
-  log_needs_.raise(needs, awaits);
+  log_needs_.raise(effects.take_needs(request, needs), awaits);
   if (awaits & kAwaitsKernel) written_ = std::max(written_, position_of_write(*spec_, server));
   // Clients hear of a change before its author has the reply. The author itself hears of it after
   // the reply, since EXEC may show it values from before the change. On its own loop the reply only

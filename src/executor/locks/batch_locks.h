@@ -69,6 +69,9 @@ class BatchLocks {
   bool has_log_needs() const { return log_needs_.any(); }
   AwaitedPositions take_log_needs() { return std::exchange(log_needs_, {}); }
   Awaits take_awaits(const Request& request) { return effects_.take_awaits(request); }
+  AwaitedPositions take_needs(const Request& request, const AwaitedPositions& needs) {
+    return effects_.take_needs(request, needs);
+  }
 
  private:
   void add(Shard& shard, LockMode mode);

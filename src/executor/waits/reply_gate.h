@@ -4,7 +4,7 @@
 //   the lease     This master's lease held after the commands ran (I24). The process may have been
 //                 stopped at any instruction, and a replica may have taken over meanwhile. So the
 //                 loop reads the lease when its turn begins, and again before the replies leave.
-//   the backups   The backups have the changes that the replies show (I28).
+//   the backups   The backups have the changes that the replies show (I28, I54).
 //   the disk      With appendfsync always, the disk has these changes too.
 //   the kernel    The kernel has the session's own writes, which the gate itself hands over (W10).
 //

@@ -1,0 +1,69 @@
+#include "executor/waits/plain_pops.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <span>
+
+#include "command_api/changes/effects.h"
+#include "server_state/server.h"
+
+namespace cobnut {
+namespace {
+
+// A pop looks through at most so many changes that have no position yet. With more, it waits for
+// all of them.
+constexpr size_t kChangesBeforePopMax = 1024;
+
+bool may_leave_early(const Context& cx) {
+  return !cx.client.never_waits && cx.server.backups.gates_replies.load() &&
+         !cx.server.options.current().pops_wait_for_backups;
+}
+
+// The key from which the running command has taken something. Its other keys have at most expired.
+std::optional<Key> popped_key(const Effects& effects) {
+  std::optional<Key> key;
+  for (const Effects::Change& change : effects.changes_of_command()) {
+    if (change.by != 0 && change.kind != Mutation::Kind::kNotice) key = change.key;
+  }
+  return key;
+}
+
+const PopNeeds& current_pop_needs(Server& server, const Key& key) {
+  Shard& shard = server.shards.of(key.position);
+  if (shard.pop_needs == nullptr) {
+    shard.pop_needs = std::make_unique<PopNeeds>();
+    server.backups.has_pop_needs.store(true);
+  }
+  shard.pop_needs->follow(shard.log_needs.backups);
+  return *shard.pop_needs;
+}
+
+// The log gets the changes of `before` together with the pop.
+uint64_t position_for_pop(Context& cx, const Key& key, std::span<const Effects::Change> before) {
+  const PopNeeds& needs = current_pop_needs(cx.server, key);
+  if (before.size() > kChangesBeforePopMax) return Effects::kOwnPosition;
+  for (const Effects::Change& change : before) {
+    if (change.is_whole()) return Effects::kOwnPosition;
+    if (change.key.position == key.position && !change.is_plain_pop) return Effects::kOwnPosition;
+  }
+  return needs.position_for(key.position);
+}
+
+}  // namespace
+
+// A pop that has taken nothing shows that its key is empty, so it waits like a read. A store must
+// get no change that a failover undoes, so a pop that fills an outbox waits too.
+void end_pop_command(Context& cx, const Request& request) {
+  Effects& effects = *cx.keys.effects();
+  const std::optional<Key> key = may_leave_early(cx) ? popped_key(effects) : std::nullopt;
+  if (!key || std::ranges::count(effects.outbox_puts(), key->position, &Key::position) > 0)
+    return effects.end_command(cx, request.args);
+  const size_t first = effects.mark().changes - effects.changes_of_command().size();
+  const uint64_t position =
+      position_for_pop(cx, *key, effects.changes().first(first));
+  effects.end_command(cx, request.args);
+  effects.note_plain_pop(request, first, position);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,16 @@
+// Lets the reply of a plain pop leave before the backups have that pop (I54).
+//
+// A pop removes a job from its queue. While its reply waits, the backups may apply it, and the
+// master may then fail to hear of that. The job is gone, and no worker has got it. With
+// pops-wait-for-backups no, the reply leaves at once, so a failover repeats the job instead.
+#pragma once
+
+#include "command_api/request.h"
+
+namespace cobnut {
+
+// Replaces Effects::end_command() for a command with kPops. It tells Effects what the reply waits
+// for, if that is less than usual. REQUIRES: the command has run, and cx.keys.effects() is set.
+void end_pop_command(Context& cx, const Request& request);
+
+}  // namespace cobnut

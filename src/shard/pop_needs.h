@@ -1,0 +1,40 @@
+// The change feed positions that the backups must reach before the reply of a plain pop may leave,
+// with pops-wait-for-backups no (I54). Shard::log_needs cannot tell: it has one position for all
+// keys of the shard, and each pop raises it.
+//
+// Keys share a fixed number of buckets, so a pop may also wait for a write to another key. A shard
+// gets this object at its first such pop. Owner: the thread that holds the shard.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/hash.h"
+
+namespace cobnut {
+
+class PopNeeds {
+ public:
+  // Takes the shard's log_needs.backups. Call it before each of the other functions. If that
+  // position was set without a note here, as for a new master's first roster, all pops wait for it.
+  void follow(uint64_t shard_position);
+
+  // Each of these notes a change that raises the shard's position to `position`.
+  void note_pop(uint64_t position);
+  void note_write(Position key, uint64_t position);
+
+  uint64_t position_for(Position key) const;
+
+ private:
+  static constexpr size_t kBuckets = 64;
+  struct Bucket {
+    uint64_t written = 0;  // the position of the last write
+  };
+
+  uint64_t shard_position_ = 0;  // after the last note
+  uint64_t floor_ = 0;           // every pop waits for it
+  std::array<Bucket, kBuckets> buckets_;
+};
+
+}  // namespace cobnut
