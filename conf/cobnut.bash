@@ -159,6 +159,7 @@ _cobnut_flags="
   --min-backup-count
   --async-backup-count
   --fail-on-indeterminate
+  --pops-wait-for-backups
   --failover-after
   --replicaof
   --slaveof
@@ -499,6 +500,7 @@ _cobnut() {
     --min-backup-count) words="-1" ;;
     --async-backup-count) words="0" ;;
     --fail-on-indeterminate) words="yes no" ;;
+    --pops-wait-for-backups) words="yes no" ;;
     --failover-after) words="0" ;;
     --repl-timeout) words="60" ;;
     --repl-ping-replica-period) words="10" ;;
