@@ -127,7 +127,8 @@ enum CommandFlag : uint64_t {
   kCountsKeys = 1ull << 52,
   kDrawsKey = 1ull << 53,
   kListsKeys = 1ull << 54,
-  kPops = 1ull << 55,  // it only removes elements from one of its keys, and returns them (I54)
+  kPops = 1ull << 55,    // it only removes elements from one of its keys, and returns them (I54)
+  kPushes = 1ull << 56,  // it only adds its arguments after the key at one end of a list
 };
 
 // How a command finds its shards.

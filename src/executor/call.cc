@@ -132,8 +132,8 @@ Outcome Call::perform_recorded(Function function) {
     function(cx);
   }
   if (effects == nullptr) return Outcome::kRan;
-  if (cx.spec.flags & kPops) [[unlikely]] {
-    end_pop_command(cx, request_);
+  if (cx.spec.flags & (kPops | kPushes)) [[unlikely]] {
+    end_queue_command(cx, request_);
   } else {
     effects->end_command(cx, request_.args);
   }

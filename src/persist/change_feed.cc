@@ -28,11 +28,13 @@ bool comes_from_store(Event event) {
 
 // `change` is nullptr for an outbox entry. REQUIRES: the shard's position is not raised yet.
 [[gnu::noinline]] void note_for_pops(Shard& shard, const Key& key, const Effects::Change* change,
-                                     uint64_t position) {
+                                     uint64_t position, uint64_t answered) {
   if (shard.pop_needs == nullptr) return;
   PopNeeds& needs = *shard.pop_needs;
   needs.follow(shard.log_needs.backups);
   if (change != nullptr && change->is_plain_pop) return needs.note_pop(position);
+  if (change != nullptr && change->pushed > 0)
+    return needs.note_push(key.position, {change->event, change->pushed}, position, answered);
   needs.note_write(key.position, position);
 }
 
@@ -110,7 +112,7 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
         effects.has_weaker_maps() ? effects.maps().policy_of(db, key.bytes).awaits : kAwaitsAll;
     Shard& shard = server_.shards.of(key.position);
     if (has_pop_needs && (awaits & kAwaitsBackups)) [[unlikely]]
-      note_for_pops(shard, key, change, position);
+      note_for_pops(shard, key, change, position, server_.backups.answered.load());
     shard.log_needs.raise(after, awaits);
   };
   // No map weakens what a record without a key waits for.

@@ -171,3 +171,17 @@ def test_pops_after_failovers(group: Group) -> None:
     assert queues.answer("LRANGE @list 0 -1") == "[c]"
     with queues.unacknowledged():
         assert queues.answer("LPOP @list") == "c"
+
+
+@sanitized
+def test_pops_pass_pushes(group: Group) -> None:
+    """a pop takes from the backlog without waiting for pushes at the other end, until it reaches their elements"""
+    queues = Queues(group, f"--{OPTION}", "no")
+    for push, pop in ("LPUSH", "RPOP"), ("RPUSH", "LPOP"):
+        queues.write(f"DEL @list; {push} @list first a b c; {pop} @list")
+        with queues.unacknowledged() as replies:
+            queues.start(f"{push} @list x y", f"MULTI; {push}X @list z; EXEC")
+            assert queues.answer(f"B{pop} @list 0") == "[{q}list a]"
+            assert queues.answer(f"{pop} @list 2") == "[b c]"
+            queues.start(f"{pop} @list")
+        assert replies[f"{pop} @list"] == "x"

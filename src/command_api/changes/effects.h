@@ -94,6 +94,7 @@ class Effects final : public MutationListener {
     uint16_t other_db = 0;
     Mutation::MapTtl map_ttl = Mutation::MapTtl::kNone;
     bool sets_expiry = false;
+    uint16_t pushed = 0;  // how many elements a push has added, if note_push() has counted them
 
     bool is_whole() const { return whole != Whole::kNo; }
     std::span<const Bytes> subkeys() const;  // REQUIRES: `detail` is kSubkeys
@@ -223,6 +224,8 @@ class Effects final : public MutationListener {
   }
   // finish() replaces this kOwnPosition by the real one, before it posts any message.
   void resolve_later(uint64_t& position) { unresolved_.push_back(&position); }
+  // The running command has kPushes, and was given so many elements.
+  void note_push(size_t elements);
   // The records between these calls are replayed atomically. The calls nest: EXEC may run scripts.
   void begin_transaction() { transaction_depth_++; }
   void end_transaction() { joins_ &= --transaction_depth_ > 0; }

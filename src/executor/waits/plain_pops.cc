@@ -7,6 +7,7 @@
 
 #include "command_api/changes/effects.h"
 #include "server_state/server.h"
+#include "types/list/list_value.h"
 
 namespace cobnut {
 namespace {
@@ -29,6 +30,16 @@ std::optional<Key> popped_key(const Effects& effects) {
   return key;
 }
 
+// What the running command has left of a list, counted from the end at which it has not popped.
+PopNeeds::Elements elements_left(Context& cx, const Key& key) {
+  for (const Effects::Change& change : cx.keys.effects()->changes_of_command()) {
+    if (change.event != Event::kLpop && change.event != Event::kRpop) continue;
+    const Event push = change.event == Event::kLpop ? Event::kRpush : Event::kLpush;
+    return {push, list_size(cx.keys.peek(key).entry)};
+  }
+  return {};
+}
+
 const PopNeeds& current_pop_needs(Server& server, const Key& key) {
   Shard& shard = server.shards.of(key.position);
   if (shard.pop_needs == nullptr) {
@@ -43,14 +54,16 @@ const PopNeeds& current_pop_needs(Server& server, const Key& key) {
 uint64_t position_for_pop(Context& cx, const Key& key, std::span<const Effects::Change> before) {
   const PopNeeds& needs = current_pop_needs(cx.server, key);
   if (before.size() > kChangesBeforePopMax) return Effects::kOwnPosition;
+  PopNeeds::Elements left = elements_left(cx, key);
   for (const Effects::Change& change : before) {
     if (change.is_whole()) return Effects::kOwnPosition;
-    if (change.key.position == key.position && !change.is_plain_pop) return Effects::kOwnPosition;
+    if (change.key.position != key.position || change.is_plain_pop) continue;
+    if (change.pushed == 0 || change.event != left.push || change.pushed > left.count)
+      return Effects::kOwnPosition;
+    left.count -= change.pushed;
   }
-  return needs.position_for(key.position);
+  return needs.position_for(key.position, left);
 }
-
-}  // namespace
 
 // A pop that has taken nothing shows that its key is empty, so it waits like a read. A store must
 // get no change that a failover undoes, so a pop that fills an outbox waits too.
@@ -60,10 +73,18 @@ void end_pop_command(Context& cx, const Request& request) {
   if (!key || std::ranges::count(effects.outbox_puts(), key->position, &Key::position) > 0)
     return effects.end_command(cx, request.args);
   const size_t first = effects.mark().changes - effects.changes_of_command().size();
-  const uint64_t position =
-      position_for_pop(cx, *key, effects.changes().first(first));
+  const uint64_t position = position_for_pop(cx, *key, effects.changes().first(first));
   effects.end_command(cx, request.args);
   effects.note_plain_pop(request, first, position);
+}
+
+}  // namespace
+
+void end_queue_command(Context& cx, const Request& request) {
+  if (cx.spec.flags & kPops) return end_pop_command(cx, request);
+  Effects& effects = *cx.keys.effects();
+  if (cx.server.backups.has_pop_needs.load()) effects.note_push(request.args.size() - 2);
+  effects.end_command(cx, request.args);
 }
 
 }  // namespace cobnut

@@ -9,8 +9,9 @@
 
 namespace cobnut {
 
-// Replaces Effects::end_command() for a command with kPops. It tells Effects what the reply waits
-// for, if that is less than usual. REQUIRES: the command has run, and cx.keys.effects() is set.
-void end_pop_command(Context& cx, const Request& request);
+// Replaces Effects::end_command() for a command with kPops or kPushes. It tells Effects what a
+// pop's reply waits for, if that is less than usual. REQUIRES: the command has run, and
+// cx.keys.effects() is set.
+void end_queue_command(Context& cx, const Request& request);
 
 }  // namespace cobnut
