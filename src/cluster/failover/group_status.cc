@@ -108,9 +108,9 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .offset = report.offset,
           .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
           .differences = differences_of(bus, peer),
+          .announced = report.announced,
           .ip = peer.ip,
-          .bus_port = peer.entry.bus_port,
-          .announced = report.announced};
+          .bus_port = peer.entry.bus_port};
 }
 
 }  // namespace

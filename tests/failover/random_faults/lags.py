@@ -23,7 +23,8 @@ def form(group: Hosts, *flags: object, timeout_ms: int = TIMEOUT_MS) -> tuple[Me
     return master, replicas
 
 
-def without_replication(group: Hosts, master: Member, replicas: list[Member]) -> contextlib.AbstractContextManager[None]:
+def without_replication(group: Hosts, master: Member,
+                        replicas: list[Member]) -> contextlib.AbstractContextManager[None]:
     cut = network.ways([master.name], [replica.name for replica in replicas], [network.DATA])
     return group.filtering(network.both(cut), DROPPED)
 
