@@ -67,6 +67,7 @@ class BusState::Parts {
   void take(const BusSettings& settings);
   void take(const input::LookedUp&) {}  // Only scaling_ uses this input.
   void take(const input::Stop&) {}
+  void take(const input::LoginEnded&) {}  // Only failover_ uses this input.
 
   // Carries out a request that a rule of this node has made. No client waits for the answer.
   void carry_out_own(std::optional<AdminRequest> request) {

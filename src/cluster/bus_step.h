@@ -121,6 +121,13 @@ struct Accepted {
 struct Closed {
   LinkId link;
 };
+// Reports how the login of an outgoing link has ended. It comes before Connected or Closed.
+struct LoginEnded {
+  std::string host;  // as failover-peers spells it
+  uint16_t bus_port = 0;
+  bool is_accepted = false;
+  std::string refusal;  // why the server there has refused; empty if no member has answered
+};
 struct Received {
   LinkId link;
   const BusMessage* message;  // nullptr if only a part of a long message has arrived
@@ -156,10 +163,10 @@ struct Saved {
 };
 }  // namespace input
 
-using Input =
-    std::variant<input::Load, input::Start, input::End, input::Tick, input::Connected,
-                 input::Accepted, input::Closed, input::Received, input::Admin, input::Publish,
-                 input::WritesPaused, input::LookedUp, input::Stop, input::Saved, BusSettings>;
+using Input = std::variant<input::Load, input::Start, input::End, input::Tick, input::Connected,
+                           input::Accepted, input::Closed, input::Received, input::Admin,
+                           input::Publish, input::WritesPaused, input::LookedUp, input::Stop,
+                           input::Saved, BusSettings, input::LoginEnded>;
 
 namespace action {
 struct Log {

@@ -23,6 +23,7 @@ struct PeerStats {
   bool is_myself = false, is_member = false, is_reachable = false, is_in_sync = false;
   std::optional<uint64_t> lag_bytes;     // It is known for a replica, while there is a master.
   std::vector<std::string> differences;  // the settings in which it differs from this server
+  std::string refusal;                   // why it refuses this server's login, or empty
 
   std::string_view role_name() const { return kPeerRoleNames[static_cast<size_t>(role)]; }
 };

@@ -176,7 +176,10 @@ struct HandOver {
   int64_t port = 0;
   bool is_called_off = false;  // FAILOVER ABORT
 };
-struct FoundGroup {};  // FAILOVER TAKEOVER
+// FAILOVER TAKEOVER [FORCE]
+struct FoundGroup {
+  bool is_forced = false;
+};
 // REPLICAOF, which a member takes only until its group has formed.
 struct ReplicaOf {
   std::string host;  // empty: NO ONE

@@ -12,7 +12,8 @@ inline constexpr Bytes kTakeoverNeedsGroup =
     "ERR FAILOVER TAKEOVER needs a failover group: see the option failover-peers";
 inline constexpr Bytes kForceInGroup =
     "ERR FAILOVER FORCE could lose writes, so a failover group refuses it. If a majority of the "
-    "members is gone for good, send FAILOVER TAKEOVER to a survivor";
+    "members is gone for good, send FAILOVER TAKEOVER to a survivor, which loses the writes that "
+    "it lacks";
 inline constexpr char kFailoverTimeoutInGroup[] =
     "ERR A failover group gives a handover cluster-manual-failover-timeout, which is %lld ms. For "
     "a shorter TIMEOUT, lower that option";

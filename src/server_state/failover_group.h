@@ -33,6 +33,7 @@ struct PeerView {
 
   // The settings in which it differs from this member, such as "users" or "maxmemory".
   std::vector<std::string> differences;
+  std::string refusal;  // It says why the peer refuses this member's login, or is empty.
 
   uint16_t port_for(bool tls) const { return client_port(port, tls_port, tls); }
 };

@@ -5,6 +5,7 @@
 
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/refusals.h"
 #include "cluster/state/roles.h"
 
 namespace cobnut::cluster {
@@ -54,6 +55,7 @@ std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) 
   if (const auto* opened = std::get_if<input::Connected>(&input))
     peer_link_connected(bus, opened->link);
   if (const auto* closed = std::get_if<input::Closed>(&input)) peer_link_closed(bus, closed->link);
+  if (const auto* login = std::get_if<input::LoginEnded>(&input)) take_login_result(bus, *login);
   if (const auto* start = std::get_if<input::Start>(&input)) {
     bus.failover.is_restored = start->is_snapshot;
     bus.actions->refusal = reason_to_refuse_data(bus, start->is_snapshot);
@@ -129,6 +131,7 @@ action::Answer Failover::carry_out(BusContext& bus, ManualFailover& manual,
   } else if (std::holds_alternative<admin_request::FoundGroup>(request.request)) {
     if (!bus.failover.is_formed()) done = Error{"This server is in no group yet"};
     if (has_master) done = Error{"The group has a master. Use FAILOVER to change it"};
+    if (done.ok()) done = check_takeover(bus, std::get<admin_request::FoundGroup>(request.request));
     if (done.ok()) done = found_group_alone(bus);
   } else if (handover != nullptr && handover->is_called_off) {
     if (!manual.is_under_way()) done = Error{"No failover in progress."};

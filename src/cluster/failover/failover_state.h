@@ -25,6 +25,9 @@ struct Peer {
   bool was_tried = false;       // It has answered once, or a link to it has failed.
   int64_t attempt_ms = kNever;  // This node last connected or asked at this time.
 
+  // -- These describe the newest logins at the entry, on whichever link.
+  std::string login_refusal;  // It says why the last one was refused, or is empty.
+
   // -- These come from the last answer.
   // The answered question left at this time. It is kNever if there was no answer yet.
   int64_t heard_ms = kNever;

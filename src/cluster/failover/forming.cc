@@ -147,7 +147,8 @@ Status take_replicaof(BusContext& bus, const admin_request::ReplicaOf& request) 
   if (state.is_formed()) {
     return Error{
         "REPLICAOF is not allowed in a failover group. Use FAILOVER to change the master, "
-        "failover-peers to change the members, or FAILOVER TAKEOVER if most members are lost"};
+        "failover-peers to change the members, or FAILOVER TAKEOVER if most members are lost. "
+        "That loses the writes that only they have"};
   }
   if (request.host.empty()) {
     state.wants_to_found = state.replicaof.has_value();
@@ -167,7 +168,6 @@ Status found_group_alone(BusContext& bus) {
     return Error{"This member has founded a new group already"};
   if (bus.replication.syncs) return Error{"This member is loading its data"};
   if (!bus.can_save) return Error{"This member cannot save its cluster-config-file"};
-  if (const std::string callers = unanswering_callers(bus); !callers.empty()) return Error{callers};
   for (const Peer& peer : bus.failover.peers) {
     if (!peer.answers || !is_in_own_group(bus, peer) || peer.id == bus.myself().id) continue;
     if (bus.copy.term != 0 && peer.master == bus.myself().id) continue;  // Its data are from here.

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/refusals.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -19,6 +20,8 @@ std::string obstacle_in_reports(const BusContext& bus) {
   const auto is_busy = [](const Peer& peer) {
     return peer.report.loads || peer.report.membership.is_formed();
   };
+  if (const std::string refusals = describe_refusals(bus); !refusals.empty())
+    return "The group forms when all peers answer. " + refusals;
   if (const std::string some = labels_of(bus, is_silent); !some.empty())
     return "The group forms when all peers answer. It waits for " + some +
            ". If these run, check their bind and their passwords";

@@ -6,6 +6,7 @@
 #include "cluster/failover/founder.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/refusals.h"
 #include "cluster/majority.h"
 #include "cluster/state/voters.h"
 
@@ -109,7 +110,8 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .has_link = is_current && report.has_link,
           .offset = report.offset,
           .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
-          .differences = differences_of(bus, peer)};
+          .differences = differences_of(bus, peer),
+          .refusal = peer.login_refusal};
 }
 
 }  // namespace
@@ -166,10 +168,10 @@ std::string unanswering_callers(const BusContext& bus) {
 }
 
 std::string explain_wait(const BusContext& bus, const GroupStatus& status, const NodeIds& unheard) {
-  const std::string advice =
-      ". If these never return, FAILOVER TAKEOVER at one member founds a new group from its data";
   if (status.state == GroupState::kOk) return {};
   if (status.state == GroupState::kRemoved) return "This server was removed from its group";
+  if (std::string refusals = describe_refusals(bus); !refusals.empty()) return refusals;
+  const std::string advice = ". " + takeover_advice(bus);
   if (status.state == GroupState::kNoMajority) {
     if (std::string callers = unanswering_callers(bus); !callers.empty()) return callers;
     return "This member reaches no majority of its group, and waits for " +

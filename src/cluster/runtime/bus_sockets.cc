@@ -32,6 +32,10 @@ std::string ip_of(const std::string& address) {
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
 
+const std::string& host_of(const action::Connect& to) {
+  return to.seed_host.empty() ? to.ip : to.seed_host;
+}
+
 bool is_known_to_state(const BusLink& link) { return link.is_outgoing() || !link.awaits_login(); }
 
 }  // namespace
@@ -118,12 +122,15 @@ void BusSockets::connect(const action::Connect& to) {
 }
 
 void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
-  const std::string& host = to.seed_host.empty() ? to.ip : to.seed_host;
+  const std::string& host = host_of(to);
+  calls_[to.link] = to;
   if (fd.ok()) {
     return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true,
                rules_.login.is_required ? guard_.call(host, to.bus_port) : nullptr);
   }
   log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
+  tell_login(to.link, false);
+  calls_.erase(to.link);
   state_.step(input::Closed{to.link});
 }
 
@@ -132,7 +139,11 @@ void BusSockets::add(LinkId id, const ConnectedSocket& socket, bool is_outgoing,
   tune_tcp(socket.fd, rules_.keepalive_s);
   BusLink::Home& home = *this;
   auto link = std::make_unique<BusLink>(home, id, is_outgoing, std::move(login));
-  if (!link->open(loop_, socket)) return tell_closed(*link);
+  if (!link->open(loop_, socket)) {
+    if (is_outgoing) tell_login(id, false);
+    calls_.erase(id);
+    return tell_closed(*link);
+  }
   if (link->awaits_login()) login_deadlines_ms_[id] = monotonic_clock_ms() + kLoginMsMax;
   links_.emplace(id, std::move(link));
   if (!is_outgoing) silent_.insert(id);
@@ -157,7 +168,10 @@ void BusSockets::fail(LinkId id, const char* why) {
 void BusSockets::on_connected(BusLink& link) {
   login_deadlines_ms_.erase(link.id());
   stats_changed_ = true;
-  if (link.is_outgoing()) return state_.step(input::Connected{link.id()});
+  if (link.is_outgoing()) {
+    tell_login(link.id(), true);
+    return state_.step(input::Connected{link.id()});
+  }
   silent_.erase(link.id());
   tell_accepted(link.id(), link.login()->ends());
 }
@@ -172,8 +186,16 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
     (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
                                                         link.peer_address().c_str(), why);
   }
+  if (link.is_outgoing() && link.awaits_login())
+    tell_login(link.id(), false, guard_.refusal_of(*link.login(), why));
   tell_closed(link);
   stats_changed_ = true;
+}
+
+void BusSockets::tell_login(LinkId id, bool is_accepted, std::string refusal) {
+  if (!rules_.login.is_required) return;
+  const action::Connect& to = calls_.at(id);
+  state_.step(input::LoginEnded{host_of(to), to.bus_port, is_accepted, std::move(refusal)});
 }
 
 void BusSockets::tell_closed(const BusLink& link) {
@@ -184,6 +206,7 @@ void BusSockets::on_closed(BusLink& link) {
   const LinkId id = link.id();
   silent_.erase(id);
   login_deadlines_ms_.erase(id);
+  calls_.erase(id);
   links_.erase(id);
 }
 

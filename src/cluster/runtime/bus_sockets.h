@@ -75,6 +75,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
            std::unique_ptr<BusLogin> login);
   void tell_accepted(LinkId id, const SocketAddresses& ends);
   void tell_closed(const BusLink& link);
+  void tell_login(LinkId id, bool is_accepted, std::string refusal = {});
   void check_logins();
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
@@ -96,6 +97,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   std::set<LinkId> silent_;
   std::map<LinkId, int64_t> login_deadlines_ms_;  // for the links that await their login
   std::map<LinkId, Lookup> lookups_;
+  std::map<LinkId, action::Connect> calls_;  // where each outgoing link leads
   // The results of lookups that ended after their link was given up, by name. Each serves one later
   // link, so a node still connects while DNS is slower than the node timeout.
   std::multimap<std::string, std::string> late_addresses_;

@@ -90,10 +90,28 @@ std::unique_ptr<BusLogin> LoginGuard::call(const std::string& host, uint16_t bus
       std::move(key));
 }
 
-void LoginGuard::report_call(const BusLogin& login, Bytes why, int64_t now_ms) {
-  std::string text(text_for_caller(login.fault()));
+Bytes LoginGuard::explain_call(const BusLogin& login) const {
   if (login.fault() == LoginFault::kWrongPassword && lacks_password())
-    text = "this member has no password to log in with. Set masterauth, and perhaps masteruser";
+    return "this member has no password to log in with. Set masterauth, and perhaps masteruser";
+  return text_for_caller(login.fault());
+}
+
+std::string LoginGuard::refusal_of(const BusLogin& login, Bytes why) const {
+  switch (login.fault()) {
+    case LoginFault::kNone:
+      if (!why.starts_with("TLS")) return {};
+      return printable(why) + ". Check the certificates, and tls-cluster";
+    case LoginFault::kWrongMember:
+    case LoginFault::kNotALogin:
+    case LoginFault::kUnproven:
+      return {};
+    default:
+      return std::string(explain_call(login));
+  }
+}
+
+void LoginGuard::report_call(const BusLogin& login, Bytes why, int64_t now_ms) {
+  std::string text(explain_call(login));
   if (text.empty()) {
     text = std::string(why) +
            ". If that server runs, check that it has failover-peers and the same tls-cluster";

@@ -35,6 +35,9 @@ class LoginGuard final : private BusLogin::Judge {
   std::unique_ptr<BusLogin> answer();
   // Returns false once ACL DELUSER has removed the link's user.
   bool has_user(const BusLogin& login);
+  // Explains a refusal of an outgoing link. It returns an empty text if the link has ended for
+  // another reason, or if what has answered is no member.
+  std::string refusal_of(const BusLogin& login, Bytes why) const;
 
   // These log a link that has ended during its login. They show `why` if the login has no fault.
   void report_call(const BusLogin& login, Bytes why, int64_t now_ms);
@@ -49,6 +52,7 @@ class LoginGuard final : private BusLogin::Judge {
   LoginFault admit(const LoginHello& hello, Bytes own_address) override;
 
   bool lacks_password() const;
+  Bytes explain_call(const BusLogin& login) const;
   bool is_entry_of_another(Bytes entry) const;
 
   Users& users_;

@@ -35,7 +35,8 @@ PeerStats peer_stats_of(const PeerView& peer, const GroupView& view, const Backu
                   .is_member = peer.is_member,
                   .is_reachable = peer.is_reachable || peer.is_myself,
                   .is_in_sync = peer.is_in_sync,
-                  .differences = peer.differences};
+                  .differences = peer.differences,
+                  .refusal = printable(peer.refusal)};
   if (stats.role == PeerRole::kReplica && view.master)
     stats.lag_bytes = lag_of_replica(peer, *view.master_peer(), backups);
   return stats;

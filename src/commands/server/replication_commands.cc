@@ -284,17 +284,19 @@ void hand_over_in_group(Context& cx, Args args, const FailoverRequest& order) {
 }
 
 void take_over_group(Context& cx, Args args) {
+  const bool is_forced = args.size() == 3 && equal_ignore_case(args[2], "force");
+  if (args.size() > 2 && !is_forced) return cx.reply.error(err::kSyntax);
   if (cx.server.cluster.group == nullptr) return cx.reply.error(err::kTakeoverNeedsGroup);
   if (cx.server.options.current().failover_vote_only) return cx.reply.error(err::kOnlyVotes);
-  submit_to_bus(cx, args, admin_request::FoundGroup{});
+  submit_to_bus(cx, args, admin_request::FoundGroup{is_forced});
 }
 
-// FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds] [TAKEOVER]
+// FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds] [TAKEOVER [FORCE]]
 void cmd_failover(Context& cx, Args args) {
   if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kFailoverInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
-  if (args.size() == 2 && equal_ignore_case(args[1], "takeover")) return take_over_group(cx, args);
+  if (args.size() >= 2 && equal_ignore_case(args[1], "takeover")) return take_over_group(cx, args);
   const bool is_member = cx.server.cluster.group != nullptr;
   if (args.size() == 2 && equal_ignore_case(args[1], "abort")) {
     if (is_member) return submit_to_bus(cx, args, admin_request::HandOver{.is_called_off = true});

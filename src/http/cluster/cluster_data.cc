@@ -139,6 +139,7 @@ Json failover_group_json(const ServerStats& stats) {
                          {"isMyself", each.is_myself},
                          {"isMember", each.is_member},
                          {"isReachable", each.is_reachable},
+                         {"refuses", !each.refusal.empty()},
                          {"isInSync", each.is_in_sync},
                          {"behind", each.lag_bytes ? Json(*each.lag_bytes) : Json()},
                          {"differences", Json::array(each.differences, std::identity())}});

@@ -10,6 +10,7 @@ const STATES = {
 };
 
 function stateOf(peer) {
+  if (peer.refuses) return ["bad", "refuses the login"];
   if (!peer.isReachable) return ["bad", "does not answer"];
   if (!peer.isMember) return ["warning", "not a member"];
   if (peer.role === "replica" && !peer.isInSync) return ["warning", "not in sync"];

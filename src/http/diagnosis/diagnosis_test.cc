@@ -60,6 +60,8 @@ TEST_CASE("diagnosis: the states of a failover group") {
   CHECK(diagnosed().advice.starts_with("b:1 has not caught up yet."));
   peer.is_reachable = false;
   CHECK(diagnosed().finding == "b:1 does not answer.");
+  peer.refusal = "the password is wrong";
+  CHECK(diagnosed().finding == "b:1 refuses the login of this member.");
   group.state = "no-majority";
   group.waits_for = "It waits for b:1";
   CHECK(diagnosed().finding == "This member reaches no majority of its group.");

@@ -57,6 +57,12 @@ MaybeCause cause_in_group(const Symptoms& now) {
 MaybeCause cause_in_members(const Symptoms& now) {
   if (!now.stats.failover) return std::nullopt;
   const FailoverStats& group = *now.stats.failover;
+  const auto refusing = std::ranges::find_if(
+      group.peers, [](const PeerStats& peer) { return !peer.refusal.empty(); });
+  if (refusing != group.peers.end()) {
+    return Cause{refusing->address + " refuses the login of this member.",
+                 "It is running, but " + refusing->refusal + "."};
+  }
   const auto silent = peers_where(group, [](const PeerStats& peer) { return !peer.is_reachable; });
   if (silent.empty()) return std::nullopt;
   return Cause{peers_in_words(silent, "does", "do") + " not answer.",

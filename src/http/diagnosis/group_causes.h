@@ -8,7 +8,7 @@
 namespace cobnut::http {
 
 MaybeCause cause_in_group(const Symptoms& now);    // why this member knows no master
-MaybeCause cause_in_members(const Symptoms& now);  // peers that do not answer
+MaybeCause cause_in_members(const Symptoms& now);  // peers that refuse, or do not answer
 MaybeCause risk_in_group(const Symptoms& now);     // why the group cannot lose a member now
 MaybeCause risk_in_differences(const Symptoms& now);
 
