@@ -14,6 +14,7 @@
 #include "config/reference.h"
 #include "main/archive_commands.h"
 #include "main/cpu_lists.h"
+#include "main/login_warnings.h"
 #include "main/preflight.h"
 #include "main/run_server.h"
 #include "main/try_cluster.h"
@@ -47,14 +48,11 @@ int refuse_configuration(const std::string& problems) {
 void note_warnings_of_users(CommandLine& line, const acl::UserList& users) {
   for (std::string& warning : warnings_about_rules(users, catalog_of(commands())))
     line.notes.push_back(std::move(warning));
-  const std::string& password = line.options.requirepass;
   const acl::User& user = *users.find(acl::kDefaultUser)->second;
   if (!line.options.aclfile.empty() && users.size() == 1 && user.is_on() && !user.needs_password())
     line.notes.emplace_back("the aclfile defines no user with a password: anyone can log in");
-  if (password.empty() || (user.needs_password() && user.accepts(acl::password_hash(password))))
-    return;
-  line.notes.emplace_back(
-      "requirepass has no effect: the user default has rules of its own, which say how it logs in");
+  for (std::string& warning : warnings_about_logins(line.options, users))
+    line.notes.push_back(std::move(warning));
 }
 
 // A store that is away does not stop the server, so that is only a note. After a problem, stdout

@@ -2,8 +2,9 @@
 from __future__ import annotations
 
 import contextlib
+import subprocess
 
-from tests.harness import resp, until
+from tests.harness import WAIT_SECONDS, resp, until
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 
 from .members import await_reason
@@ -27,6 +28,17 @@ def restart_with_other_password(member: Member) -> None:
     member.set_flag("requirepass", OTHER_PASSWORD)
     member.password = OTHER_PASSWORD
     member.restart()
+
+
+def await_gauge(group: Group, value: str) -> None:
+    for member in group.members:
+        until(f"{member.name} shows failover_can_lose_one:{value}",
+              lambda: member.glance().get("failover_can_lose_one") == value)
+
+
+def checked_configuration(member: Member) -> str:
+    return subprocess.run([*member.words(), "--check-config"], capture_output=True, text=True, check=True,
+                          timeout=WAIT_SECONDS).stdout
 
 
 def test_refused_member_cannot_take_over(group: Group) -> None:
@@ -76,3 +88,47 @@ def test_takeover_after_the_refusers_die(group: Group) -> None:
     await_reason(odd, "FAILOVER TAKEOVER at one member founds a new group from its data, and loses the writes")
     reply_of(odd, "FAILOVER", "TAKEOVER")
     odd.await_log("FAILOVER TAKEOVER ends this group")
+
+
+def test_health_tries_new_logins(group: Group) -> None:
+    """a password that only ACL SETUSER has changed lowers the gauge while all links are open; the manual's steps mend it"""
+    members = group.form(password=PASSWORD, timeout_ms=PATIENT_MS)
+    await_gauge(group, "1")
+    for member in members:
+        member.order("ACL", "SETUSER", "default", f">{OTHER_PASSWORD}", f"<{PASSWORD}")
+        member.password = OTHER_PASSWORD
+    await_gauge(group, "0")
+    master = group.await_whole()
+    master.await_log("the password is wrong")
+    for option in ("masterauth", "requirepass"):
+        for member in members:
+            member.configure(option, OTHER_PASSWORD)
+    await_gauge(group, "1")
+    group.replicas()[0].restart()
+    assert group.await_whole() is master
+
+
+def test_master_learns_of_a_replicas_login(group: Group) -> None:
+    """only one replica has a wrong masterauth, and all members show that the group cannot lose one"""
+    group.form(password=PASSWORD, timeout_ms=PATIENT_MS)
+    await_gauge(group, "1")
+    replica = group.replicas()[0]
+    replica.configure("masterauth", OTHER_PASSWORD)
+    await_gauge(group, "0")
+    replica.configure("masterauth", "")
+    await_gauge(group, "1")
+
+
+def test_check_config_knows_the_members_login(group: Group) -> None:
+    """--check-config says that members log in with requirepass, and warns if their own users refuse it"""
+    member = group.prepare(password=PASSWORD)[0]
+    assert "login" not in checked_configuration(member)
+    member.flags += ["--user", "default", "on", f">{OTHER_PASSWORD}", "~*", "&*", "+@all"]
+    report = checked_configuration(member)
+    assert "has no effect" not in report
+    assert "still logs in to other nodes with it" in report
+    assert "refuse its own login" in report
+    member.set_flag("masterauth", OTHER_PASSWORD)
+    report = checked_configuration(member)
+    assert "requirepass has no effect" in report
+    assert "refuse its own login" not in report

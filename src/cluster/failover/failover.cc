@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/refusals.h"
@@ -210,6 +211,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .sentinel_port = settings.sentinel_port,
                        .master_port = settings.master_port,
                        .token = settings.token};
+  report.lacks_login = lacks_login(bus);
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
   if (peers_agree(bus) && state.peers.back().is_listed) return report;
   for (const auto& node : bus.members.all())

@@ -27,6 +27,7 @@ struct Peer {
 
   // -- These describe the newest logins at the entry, on whichever link.
   std::string login_refusal;  // It says why the last one was refused, or is empty.
+  size_t failed_logins = 0;   // So many have failed since the last one was accepted.
 
   // -- These come from the last answer.
   // The answered question left at this time. It is kNever if there was no answer yet.

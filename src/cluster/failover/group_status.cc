@@ -4,6 +4,7 @@
 
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/founder.h"
+#include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/refusals.h"
@@ -154,6 +155,7 @@ GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
                             ? master_can_lose_one(bus)
                             : master.answers && master.report.can_lose_one &&
                                   status.readiness == NodeReadiness::kReady && bus.can_save;
+  status.can_lose_one = status.can_lose_one && login_risk(bus).empty();
   return status;
 }
 

@@ -19,7 +19,7 @@ constexpr bool PeerReport::*kReportFlags[] = {
     &PeerReport::only_votes,     &PeerReport::is_plain_replica,
     &PeerReport::wants_to_found, &PeerReport::knows_master,
     &PeerReport::is_ready,       &PeerReport::has_link,
-    &PeerReport::can_lose_one};
+    &PeerReport::can_lose_one,   &PeerReport::lacks_login};
 
 std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;

@@ -36,6 +36,7 @@ struct PeerReport {
   bool is_ready = false;
   bool has_link = false;      // Its replication link is up.
   bool can_lose_one = false;  // Only a master sets it.
+  bool lacks_login = false;   // A new login of the sender fails at some member.
 
   uint64_t promise = 0;  // The sender has promised this epoch as a witness of its group.
   std::string history;   // This is the replication id to which `offset` belongs.

@@ -38,6 +38,7 @@ void take_login_result(BusContext& bus, const input::LoginEnded& login) {
     if (peer.entry.host != login.host || peer.entry.bus_port != login.bus_port) continue;
     bus.has_changed |= peer.login_refusal != login.refusal;
     peer.login_refusal = login.refusal;
+    peer.failed_logins = login.is_accepted ? 0 : peer.failed_logins + 1;
   }
 }
 

@@ -195,6 +195,8 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
 void BusSockets::tell_login(LinkId id, bool is_accepted, std::string refusal) {
   if (!rules_.login.is_required) return;
   const action::Connect& to = calls_.at(id);
+  const bool is_answered = is_accepted || !refusal.empty();
+  if (probes_.end_login(host_of(to), to, is_answered, loop_.now_ms()) && is_accepted) close(id);
   state_.step(input::LoginEnded{host_of(to), to.bus_port, is_accepted, std::move(refusal)});
 }
 
@@ -274,7 +276,16 @@ void BusSockets::tick() {
   // The statistics include the lengths of the send queues, so they are refreshed at every tick.
   stats_changed_ = true;
   if (rules_.login.is_required) check_logins();
+  probe_logins();
   listeners_.tick();
+}
+
+// The state does not know the link of a probe, so it ignores its Connected and Closed.
+void BusSockets::probe_logins() {
+  const auto new_link_id = [this] { return state_.new_link_id(); };
+  for (const action::Connect& to :
+       probes_.take_due(rules_.login.peers, loop_.now_ms(), new_link_id))
+    connect(to);
 }
 
 // ACL DELUSER closes the links of that user, as it closes its clients.

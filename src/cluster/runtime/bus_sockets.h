@@ -15,6 +15,7 @@
 #include "cluster/runtime/bus_link.h"
 #include "cluster/runtime/bus_options.h"
 #include "cluster/runtime/login_guard.h"
+#include "cluster/runtime/login_probes.h"
 #include "cluster/runtime/shared_state.h"
 #include "io/current_tls.h"
 #include "io/listener_set.h"
@@ -77,6 +78,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   void tell_closed(const BusLink& link);
   void tell_login(LinkId id, bool is_accepted, std::string refusal = {});
   void check_logins();
+  void probe_logins();
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
   void pause_reading(BusLink& link);
@@ -90,6 +92,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   const CurrentTls& tls_;
   LinkRules rules_;
   LoginGuard guard_;
+  LoginProbes probes_;
   ListenerSet listeners_{*this};
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
   // Incoming links without a message so far, the oldest first. A node speaks at once, so these are

@@ -1,0 +1,38 @@
+#include "main/login_warnings.h"
+
+#include "config/failover_options.h"
+
+namespace cobnut {
+namespace {
+
+// Members should have the same users, so the others would answer as this one does.
+bool accepts_own_login(const Options& options, const acl::UserList& users) {
+  const Bytes password = master_password(options);
+  const bool is_default = password.empty() || options.masteruser.empty();
+  const auto user = users.find(is_default ? acl::kDefaultUser : Bytes(options.masteruser));
+  return user != users.end() && user->second->accepts(acl::password_hash(password));
+}
+
+}  // namespace
+
+std::vector<std::string> warnings_about_logins(const Options& options, const acl::UserList& users) {
+  std::vector<std::string> warnings;
+  const acl::User& user = *users.find(acl::kDefaultUser)->second;
+  const std::string& password = options.requirepass;
+  if (!password.empty() && !(user.needs_password() && user.accepts(acl::password_hash(password)))) {
+    warnings.emplace_back(
+        options.has_bus() && options.masterauth.empty()
+            ? "requirepass does not apply to clients, because the user default has rules of its "
+              "own. This server still logs in to other nodes with it, since masterauth is empty"
+            : "requirepass has no effect: the user default has rules of its own, which say how it "
+              "logs in");
+  }
+  if (options.has_failover_group() && !accepts_own_login(options, users)) {
+    warnings.emplace_back(
+        "the users of this member refuse its own login, so the members cannot reach each other. "
+        "Check masteruser and masterauth, which defaults to requirepass");
+  }
+  return warnings;
+}
+
+}  // namespace cobnut
