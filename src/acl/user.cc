@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "acl/node_user.h"
 #include "base/hmac.h"
 #include "base/quoting.h"
 
@@ -64,6 +65,7 @@ std::string password_hash(Bytes password) {
 Bytes name_error(Bytes name) {
   static_assert(kNameBytesMax == 1024);
   if (name.empty() || name.size() > kNameBytesMax) return "Usernames have from 1 to 1024 bytes";
+  if (name == kNodeUser) return "This username is reserved for nodes that have the cluster secret";
   return is_one_word(name) ? Bytes() : "Usernames can't contain spaces or null characters";
 }
 

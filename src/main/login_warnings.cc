@@ -27,7 +27,8 @@ std::vector<std::string> warnings_about_logins(const Options& options, const acl
             : "requirepass has no effect: the user default has rules of its own, which say how it "
               "logs in");
   }
-  if (options.has_failover_group() && !accepts_own_login(options, users)) {
+  if (options.has_failover_group() && options.cluster_secret_file.empty() &&
+      !accepts_own_login(options, users)) {
     warnings.emplace_back(
         "the users of this member refuse its own login, so the members cannot reach each other. "
         "Check masteruser and masterauth, which defaults to requirepass");

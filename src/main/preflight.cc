@@ -18,6 +18,7 @@
 #include "config/config_command.h"
 #include "config/config_file.h"
 #include "config/option_table.h"
+#include "config/secret_file.h"
 #include "io/sockets.h"
 #include "main/archive_commands.h"
 #include "main/descriptors.h"
@@ -190,9 +191,10 @@ PreflightReport run_preflight_checks(Options options) {
     return found;
   }
   log::set_level(log::Level::kWarning);  // such as that a certificate has expired
-  for (const auto step : {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket,
-                          try_tls, try_nodes_file, try_log_directory, try_dump_directory,
-                          try_tier_directory, try_unfinished_restore, try_archive}) {
+  for (const auto step :
+       {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket, try_tls,
+        check_secret_options, try_nodes_file, try_log_directory, try_dump_directory,
+        try_tier_directory, try_unfinished_restore, try_archive}) {
     if (const Status tried = step(options); !tried.ok()) add(tried.error());
   }
   if (const auto warning = tier::file_system_warning(options.tier_dir))

@@ -44,6 +44,7 @@
 #include "config/failover_options.h"
 #include "config/log_options.h"
 #include "config/option_checks.h"
+#include "config/secret_file.h"
 #include "config/seeds.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/tier/tier_collector.h"
@@ -173,6 +174,16 @@ void move_other_ports(const Options& options, Services& services) {
   if (services.bus != nullptr) warn_of("cluster-port", services.bus->follow_bind(options));
 }
 
+Status check_new_secret_options(const Options& before, const Options& after) {
+  const bool has_new_file = after.cluster_secret_file != before.cluster_secret_file;
+  if (!has_new_file && (before.cluster_require_secret || !after.cluster_require_secret))
+    return Ok{};
+  const Status checked = check_secret_options(after);
+  if (checked.ok()) return Ok{};
+  return config_set_failed(has_new_file ? "cluster-secret-file" : "cluster-require-secret",
+                           checked.error());
+}
+
 // What CONFIG SET asks of the process (Server::apply).
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {
@@ -183,6 +194,7 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
     return config_set_failed(name, kBackupsNeedCluster);
   if (!after.cluster_seeds.empty() && !after.cluster_enabled)
     return config_set_failed("cluster-seeds", kSeedsNeedCluster);
+  RETURN_IF_ERROR(check_new_secret_options(before, after));
   if (after.maxclients > before.maxclients) {
     const int64_t room = room_for_clients(after, threads);
     if (room < after.maxclients) {
@@ -292,6 +304,7 @@ class ServerCron {
     services_.keeper.tick();
     if (services_.archiver) services_.archiver->tick();
     services_.tls.tick();
+    if (services_.bus != nullptr) services_.bus->secret()->tick();
     if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
       log::info("server", "the system clock jumped by %+.3f s: keys expire by the new time",
                 static_cast<double>(step_ms) / 1000);
@@ -443,6 +456,7 @@ Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& serv
 // Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.
 Status take_role(Server& server, Acceptor& acceptor, Services& services, const Options& options) {
   RETURN_IF_ERROR(services.tls.follow(options));
+  RETURN_IF_ERROR(check_secret_options(options));
   services.replicator.take_role();
   if (!options.has_bus()) return cluster::check_start_outside_cluster(options.cluster_config_file);
   auto opened = cluster::BusThread::open(server, services.replicator, options);

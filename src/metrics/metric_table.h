@@ -77,6 +77,7 @@ struct ServerStats {
   struct Cluster {
     std::string copies_behind, roster, waits_for;
     uint64_t backups_missing = 0, other_backup_counts = 0, replies_without_backup = 0, moves = 0;
+    uint64_t secrets = 0, logins_refused = 0, logins_failed = 0;
     bool is_settled = false, is_whole = false, serves = false;
     std::string console_ip;
     uint64_t console_port = 0;

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "config/option_table.h"
 #include "io/sockets.h"
+#include "server_state/cluster.h"
 
 namespace cobnut::replication {
 namespace {
@@ -172,6 +173,8 @@ void Replicator::on_timer() {
   checkpointed_ms_ = now_ms;
   checkpoint();
 }
+
+ClusterSecret& Replicator::cluster_secret() { return *server_.cluster.cluster->secret(); }
 
 Options Replicator::options() {
   const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kReplication);

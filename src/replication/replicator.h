@@ -143,6 +143,7 @@ class Replicator final : public Replication,
   uint64_t queue_bytes() override { return sender_.queue_bytes(); }
   BackupHooks* backup_hooks() override { return backup_hooks_; }
   std::string node_id() override;
+  ClusterSecret& cluster_secret() override;
   void take_over() override;
   void link_changed() override;
   void handed_over(bool done) override;

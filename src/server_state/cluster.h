@@ -14,6 +14,7 @@
 
 namespace cobnut {
 
+class ClusterSecret;
 class Effects;
 class SlotMigrations;
 
@@ -58,7 +59,8 @@ class Cluster {
   // The lease does not cover CLUSTER FAILOVER, and this master does not know yet how one has ended.
   virtual bool may_be_replaced() const = 0;
 
-  virtual SlotMigrations* slot_migrator() = 0;  // nullptr only in tests
+  virtual SlotMigrations* slot_migrator() = 0;         // nullptr only in tests
+  virtual ClusterSecret* secret() { return nullptr; }  // nullptr only in tests
 
   // Executes the request, and sets its field `has_keys` for that. `done` is called once, on any
   // thread, when nodes.conf is saved. No shard is needed for that.

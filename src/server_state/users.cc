@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "acl/node_user.h"
 #include "base/clock.h"
 #include "clients/client_line.h"
 #include "clients/session.h"
@@ -90,7 +91,8 @@ acl::UserPointer Users::newest_of(const ClientInfo& client) {
 
 void Users::adopt(ClientInfo& peer, Bytes name) {
   const MutexLock guard(mutex_);
-  acl::UserPointer user = look_up(name);
+  acl::UserPointer user =
+      name == acl::kNodeUser ? std::make_shared<const acl::User>(name, false) : look_up(name);
   user == nullptr ? server_.kill(peer) : server_.clients.set_user(peer, std::move(user));
 }
 
@@ -178,7 +180,7 @@ void Users::tell_clients(const Session* asking, Predicate is_changed) {
   for (const std::shared_ptr<ClientInfo>& client : server_.clients.all()) {
     if (client->peer == ClientInfo::Peer::kMaster) continue;
     const std::string name = server_.clients.user_name(*client);
-    if (!is_changed(name)) continue;
+    if (name == acl::kNodeUser || !is_changed(name)) continue;
     client->alerts.fetch_or(ClientInfo::kRightsChanged);
     if (!users_.contains(name)) leaving.push_back(client);
   }

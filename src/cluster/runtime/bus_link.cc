@@ -13,9 +13,10 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr size_t kRoomLeast = 16 << 10;  // bytes; a heartbeat among 1,000 nodes has 13 KB
-constexpr size_t kInputKept = 64 << 10;  // bytes; a larger buffer is freed after its message
-constexpr size_t kPiecesMax = 64;        // messages in one system call
+constexpr size_t kRoomLeast = 16 << 10;      // bytes; a heartbeat among 1,000 nodes has 13 KB
+constexpr size_t kInputKept = 64 << 10;      // bytes; a larger buffer is freed after its message
+constexpr size_t kPiecesMax = 64;            // messages in one system call
+constexpr size_t kReleasedBytes = 64 << 10;  // a heartbeat waits behind so many bytes of pub/sub
 
 }  // namespace
 
@@ -58,6 +59,11 @@ Stream::Owner::Room BusLink::on_room() {
 void BusLink::on_read(size_t bytes) {
   input_bytes_ += bytes;
   const Bytes input(input_.data(), input_bytes_);
+  has_read_ = true;
+  if (awaits_login() && login_->is_skipped_by(input)) {
+    home_.on_connected(*this);
+    login_.reset();
+  }
   size_t used = awaits_login() ? read_login(input) : 0;
   if (!awaits_login()) used += read_messages(input.substr(used));
   if (is_closing()) return;
@@ -78,10 +84,7 @@ size_t BusLink::read_login(Bytes input) {
   const size_t used = login_->take(input, &reply);
   if (!reply.empty()) queue_last(std::move(reply));
   if (login_->is_accepted()) {
-    for (auto& message : std::exchange(held_, {})) {
-      queued_bytes_ -= message->size();
-      queue(std::move(message), false);
-    }
+    release_held(SIZE_MAX);
     home_.on_connected(*this);
   }
   flush();
@@ -119,10 +122,10 @@ void BusLink::on_end(int error) {
 // ---- writing
 
 void BusLink::queue(std::shared_ptr<const std::string> message, bool is_publication) {
-  if (login_ != nullptr && login_->is_accepted())
+  if (login_ != nullptr && login_->is_accepted() && !is_publication)
     return queue_last(*message + login_->tag_of(*message));
   queued_bytes_ += message->size();
-  if (awaits_login()) return held_.push_back(std::move(message));
+  if (login_ != nullptr) return held_.push_back(std::move(message));
   const size_t place = is_publication ? queue_.size() : urgent_++;
   queue_.insert(queue_.begin() + static_cast<ptrdiff_t>(place), std::move(message));
 }
@@ -130,6 +133,16 @@ void BusLink::queue(std::shared_ptr<const std::string> message, bool is_publicat
 void BusLink::queue_last(std::string bytes) {
   queued_bytes_ += bytes.size();
   queue_.push_back(std::make_shared<const std::string>(std::move(bytes)));
+}
+
+// Tags and queues held messages, until they have `bytes_max` bytes.
+void BusLink::release_held(size_t bytes_max) {
+  for (size_t bytes = 0; !held_.empty() && bytes < bytes_max; held_.pop_front()) {
+    const std::string& message = *held_.front();
+    bytes += message.size();
+    queued_bytes_ -= message.size();
+    queue_last(message + login_->tag_of(message));
+  }
 }
 
 // If connecting has failed, on_end() is called instead of this function.
@@ -140,7 +153,9 @@ void BusLink::on_writable() {
 }
 
 void BusLink::flush() {
-  while (!queue_.empty() && !is_closing() && !stream_.awaits_writable()) {
+  while (!is_closing() && !stream_.awaits_writable()) {
+    if (queue_.empty() && !awaits_login()) release_held(kReleasedBytes);
+    if (queue_.empty()) return;
     std::array<iovec, kPiecesMax> pieces{};
     const size_t count = std::min(queue_.size(), kPiecesMax);
     for (size_t i = 0; i < count; i++) {

@@ -2,9 +2,9 @@
 // the outgoing messages that the socket does not take yet. Heartbeats and votes overtake pub/sub
 // messages in the queue, so that busy channels do not make a node look dead.
 //
-// In a failover group, a link begins with a login (bus_login.h). No message passes in either
-// direction until the login is accepted. The messages of such a link are numbered, so none
-// overtakes another.
+// A link may begin with a login (bus_login.h). No message passes in either direction until the
+// login is accepted. The messages of such a link are numbered, so a pub/sub message gets its place
+// only when the socket is about to take it.
 //
 // Only the bus thread uses it. A link may be destroyed only after Home::on_closed().
 #pragma once
@@ -13,7 +13,6 @@
 #include <deque>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "cluster/bus_step.h"
 #include "cluster/runtime/bus_login.h"
@@ -38,7 +37,7 @@ class BusLink final : private Stream::Owner {
     virtual void on_closed(BusLink& link) = 0;
   };
 
-  // `login` is nullptr in a cluster.
+  // `login` is nullptr if the link has none.
   BusLink(Home& home, LinkId id, bool is_outgoing, std::unique_ptr<BusLogin> login = nullptr);
 
   // Takes ownership of the socket, which may still be connecting if the link is outgoing. If it
@@ -56,6 +55,8 @@ class BusLink final : private Stream::Owner {
   bool is_closing() const { return stream_.closing(); }
   const BusLogin* login() const { return login_.get(); }
   bool awaits_login() const { return login_ != nullptr && !login_->is_accepted(); }
+  // Returns true if this node has connected, and the peer has sent nothing.
+  bool is_unanswered() const { return is_outgoing_ && !connects_ && !has_read_; }
   int64_t created_ms() const { return created_ms_; }  // Unix time
   size_t queued_bytes() const { return queued_bytes_; }
   std::string peer_address() const;  // REQUIRES: !is_closing()
@@ -70,6 +71,7 @@ class BusLink final : private Stream::Owner {
   size_t read_login(Bytes input);
   size_t read_messages(Bytes input);
   void queue_last(std::string bytes);
+  void release_held(size_t bytes_max);
   void drop_sent(size_t bytes);
   void pin_encrypted();
 
@@ -77,16 +79,17 @@ class BusLink final : private Stream::Owner {
   const LinkId id_;
   const bool is_outgoing_;
   const int64_t created_ms_;
-  const std::unique_ptr<BusLogin> login_;
+  std::unique_ptr<BusLogin> login_;
   Stream stream_{*this};
   int fd_ = -1;
-  bool connects_ = false;
+  bool connects_ = false, has_read_ = false;
 
   std::string input_;
   size_t input_bytes_ = 0;  // the used part of input_
 
   std::deque<std::shared_ptr<const std::string>> queue_;
-  std::vector<std::shared_ptr<const std::string>> held_;  // messages that wait for the login
+  // These wait for the login. After it, pub/sub messages wait here until `queue_` is empty.
+  std::deque<std::shared_ptr<const std::string>> held_;
   size_t urgent_ = 0;        // the number of messages at the front of queue_ that none may overtake
   size_t front_sent_ = 0;    // how many bytes of the first message are already sent
   size_t queued_bytes_ = 0;  // the unsent bytes in queue_ and held_

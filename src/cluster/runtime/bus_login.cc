@@ -16,8 +16,9 @@ static_assert(kHeadBytes + kNonceBytes + 3 * (2 + kLoginTextBytesMax) <= kLoginF
 
 constexpr Bytes kCallerProof = "caller proof", kCalleeProof = "callee proof";
 constexpr Bytes kCallerTags = "caller tags", kCalleeTags = "callee tags";
+constexpr Bytes kOffersSecret = "COBNUTS1";
 
-enum class Kind : uint8_t { kHello = 1, kChallenge, kProof, kWelcome, kRefusal };
+enum class Kind : uint8_t { kHello = 1, kChallenge, kProof, kWelcome, kRefusal, kSecret };
 
 std::string frame_of(Kind kind, Bytes body) {
   std::string frame(kSignature);
@@ -55,10 +56,14 @@ std::string tag_by(Bytes key, uint64_t number, Bytes message) {
 
 }  // namespace
 
-BusLogin::BusLogin(LoginHello hello, std::string key)
-    : hello_(std::move(hello)), key_(std::move(key)) {}
+BusLogin::BusLogin(LoginHello hello, std::string key, std::vector<std::string> secret_keys)
+    : hello_(std::move(hello)), key_(std::move(key)), keys_(std::move(secret_keys)) {}
 
-BusLogin::BusLogin(Judge& judge) : judge_(&judge) {}
+BusLogin::BusLogin(Judge& judge, bool is_optional) : judge_(&judge), is_optional_(is_optional) {}
+
+bool BusLogin::is_skipped_by(Bytes input) const {
+  return is_optional_ && stage_ == Stage::kHello && !input.empty() && input[0] != kSignature[0];
+}
 
 std::string BusLogin::begin(SocketAddresses ends) {
   ASSERT(!has_begun());
@@ -67,6 +72,7 @@ std::string BusLogin::begin(SocketAddresses ends) {
   if (judge_ != nullptr) return {};
   hello_.address = ends_.address;
   std::string body = new_nonce();
+  if (!keys_.empty()) body.replace(0, kOffersSecret.size(), kOffersSecret);
   for (const std::string* text : {&hello_.user, &hello_.entry, &hello_.address})
     put_text(body, *text);
   transcript_ = frame_of(Kind::kHello, body);
@@ -92,14 +98,11 @@ void BusLogin::take_frame(Bytes frame, std::string* reply) {
   const Bytes body = frame.substr(kHeadBytes);
   if (stage_ == Stage::kHello && kind == Kind::kHello) return take_hello(frame, reply);
   if (stage_ == Stage::kProof && kind == Kind::kProof) return take_proof(body, reply);
-  if (stage_ == Stage::kChallenge && kind == Kind::kChallenge && body.size() == kNonceBytes) {
-    transcript_ += frame;
-    *reply += frame_of(Kind::kProof, mac(kCallerProof));
-    stage_ = Stage::kWelcome;
-    return;
-  }
-  if (stage_ == Stage::kWelcome && kind == Kind::kWelcome)
-    return same_secret(body, mac(kCalleeProof)) ? accept() : fail(LoginFault::kUnproven);
+  const bool asks_for_secret = kind == Kind::kSecret && !keys_.empty();
+  if (stage_ == Stage::kChallenge && (kind == Kind::kChallenge || asks_for_secret) &&
+      body.size() == kNonceBytes)
+    return take_challenge(frame, asks_for_secret, reply);
+  if (stage_ == Stage::kWelcome && kind == Kind::kWelcome) return take_welcome(body);
   if (judge_ == nullptr && kind == Kind::kRefusal) return take_refusal(body);
   fail(LoginFault::kNotALogin);
 }
@@ -112,27 +115,59 @@ void BusLogin::take_hello(Bytes frame, std::string* reply) {
       !take_text(texts, &hello_.address) || !texts.empty())
     return fail(LoginFault::kNotALogin);
   if (judge_->is_protected(ends_.loopback)) return refuse(LoginFault::kProtected, reply);
-  const std::string challenge = frame_of(Kind::kChallenge, new_nonce());
+  hello_.uses_secret =
+      frame.substr(kHeadBytes).starts_with(kOffersSecret) && !judge_->secret_keys().empty();
+  if (!hello_.uses_secret && !judge_->takes_passwords())
+    return refuse(LoginFault::kNeedsSecret, reply);
+  const std::string challenge =
+      frame_of(hello_.uses_secret ? Kind::kSecret : Kind::kChallenge, new_nonce());
   transcript_ = std::string(frame) + challenge;
   *reply += challenge;
   stage_ = Stage::kProof;
 }
 
+void BusLogin::take_challenge(Bytes frame, bool asks_for_secret, std::string* reply) {
+  if (!asks_for_secret && key_.empty()) return fail(LoginFault::kLacksSecret);
+  if (!asks_for_secret) keys_ = {key_};
+  hello_.uses_secret = asks_for_secret;
+  transcript_ += frame;
+  std::string proofs;
+  for (const std::string& key : keys_) {
+    key_ = key;
+    proofs += mac(kCallerProof);
+  }
+  *reply += frame_of(Kind::kProof, proofs);
+  stage_ = Stage::kWelcome;
+}
+
 void BusLogin::take_proof(Bytes proof, std::string* reply) {
-  for (std::string& key : judge_->keys_of(hello_.user)) {
+  const bool has_two = hello_.uses_secret && proof.size() == 2 * kHmacBytes;
+  const Bytes first = has_two ? proof.substr(0, kHmacBytes) : proof;
+  const Bytes second = has_two ? proof.substr(kHmacBytes) : proof;
+  for (std::string& key :
+       hello_.uses_secret ? judge_->secret_keys() : judge_->keys_of(hello_.user)) {
     key_ = std::move(key);
-    if (!same_secret(proof, mac(kCallerProof))) continue;
+    const std::string expected = mac(kCallerProof);
+    if (!same_secret(first, expected) && !same_secret(second, expected)) continue;
     const LoginFault fault = judge_->admit(hello_, ends_.local_address);
     if (fault != LoginFault::kNone) return refuse(fault, reply);
     *reply += frame_of(Kind::kWelcome, mac(kCalleeProof));
     return accept();
   }
-  refuse(LoginFault::kWrongPassword, reply);
+  refuse(hello_.uses_secret ? LoginFault::kWrongSecret : LoginFault::kWrongPassword, reply);
+}
+
+void BusLogin::take_welcome(Bytes proof) {
+  for (const std::string& key : keys_) {
+    key_ = key;
+    if (same_secret(proof, mac(kCalleeProof))) return accept();
+  }
+  fail(LoginFault::kUnproven);
 }
 
 void BusLogin::take_refusal(Bytes body) {
   const LoginFault fault = body.size() == 1 ? static_cast<LoginFault>(body[0]) : LoginFault::kNone;
-  const bool is_known = fault >= LoginFault::kWrongPassword && fault <= LoginFault::kWrongMember;
+  const bool is_known = fault >= LoginFault::kWrongPassword && fault <= LoginFault::kNeedsSecret;
   fail(is_known ? fault : LoginFault::kNotALogin);
 }
 

@@ -1,5 +1,5 @@
-// BusLogin is the login that opens each link of a failover group's bus. A cluster's bus has none.
-// The "caller" is the side that connects, and the "callee" is the side that accepts.
+// BusLogin is the login that opens each link of a failover group's bus. A cluster's bus has it only
+// with a secret. The "caller" is the side that connects, and the "callee" is the side that accepts.
 //
 // Both sides prove that they know the password, and neither sends it. The key of the proofs is the
 // password's SHA-256 hash as 64 hex digits, because the callee's ACL keeps only that. The caller
@@ -14,9 +14,14 @@
 //   3 PROOF      caller  mac("caller proof")
 //   4 WELCOME    callee  mac("callee proof")
 //   5 REFUSAL    callee  u8 LoginFault, in place of CHALLENGE or WELCOME
+//   6 SECRET     callee  a nonce, in place of CHALLENGE
 //
 // mac(label) is HMAC-SHA-256(key, label + the frame HELLO + the frame CHALLENGE). The callee closes
 // the link without an answer at any other input.
+//
+// A caller that has a secret (server_state/cluster_secret.h) begins its nonce with "COBNUTS1". A
+// callee that has one too answers SECRET. Then PROOF has a mac for each of the caller's secrets,
+// and the key is one that both have. Any other callee sees only a nonce, and asks for the password.
 //
 // After WELCOME, each message of the bus is followed by a tag: HMAC-SHA-256(the sender's link key,
 // u64 number of its earlier messages + the message). The link keys are mac("caller tags") and
@@ -46,15 +51,19 @@ enum class LoginFault : uint8_t {
   kNoPermission = 2,   // The user may not run PSYNC.
   kProtected = 3,      // Protected mode refuses the caller's address.
   kWrongMember = 4,    // The caller meant to reach another member.
+  kWrongSecret = 5,    // Both sides have secrets, but share none.
+  kNeedsSecret = 6,    // The callee requires a secret, and the caller has none.
   // These are never sent.
   kNotALogin = 100,
-  kUnproven = 101,  // The callee's proof is wrong.
+  kUnproven = 101,     // The callee's proof is wrong.
+  kLacksSecret = 102,  // The caller requires a secret, and the callee has none.
 };
 
 struct LoginHello {
   std::string user;
-  std::string entry;    // "host:bus-port", with the host as failover-peers spells it
-  std::string address;  // "ip:port", to which the caller's socket is connected
+  std::string entry;         // "host:bus-port", with the host as failover-peers spells it
+  std::string address;       // "ip:port", to which the caller's socket is connected
+  bool uses_secret = false;  // It is not sent. Both sides set it when they agree on a secret.
 };
 
 class BusLogin {
@@ -66,20 +75,27 @@ class BusLogin {
     virtual bool is_protected(bool is_loopback) = 0;
     // Returns the keys of all passwords of the user. It is empty if the user cannot log in.
     virtual std::vector<std::string> keys_of(Bytes user) = 0;
+    virtual std::vector<std::string> secret_keys() = 0;
+    virtual bool takes_passwords() = 0;
     // Decides whether the caller may use the bus. It is called only after a correct proof.
     virtual LoginFault admit(const LoginHello& hello, Bytes own_address) = 0;
   };
 
-  // Makes the caller's side. begin() fills in `hello.address`.
-  BusLogin(LoginHello hello, std::string key);
-  // Makes the callee's side. The judge must outlive it.
-  explicit BusLogin(Judge& judge);
+  // Makes the caller's side. begin() fills in `hello.address`. With an empty `key`, it logs in only
+  // by a secret.
+  BusLogin(LoginHello hello, std::string key, std::vector<std::string> secret_keys = {});
+  // Makes the callee's side. The judge must outlive it. If the login `is_optional`, the caller may
+  // begin with a message of the bus instead.
+  explicit BusLogin(Judge& judge, bool is_optional = false);
 
   // Call it once, with the two ends of the connected socket. Returns the bytes to send.
   std::string begin(SocketAddresses ends);
   // Consumes whole frames from the front of `input` until the login is over, and returns how many
   // bytes it has consumed. It appends its answer to `reply`, which must be sent even after a fault.
   size_t take(Bytes input, std::string* reply);
+
+  // Returns true if the caller's first bytes show that it leaves out an optional login.
+  bool is_skipped_by(Bytes input) const;
 
   bool is_accepted() const { return stage_ == Stage::kAccepted; }
   bool has_begun() const { return stage_ != Stage::kNew; }
@@ -98,7 +114,9 @@ class BusLogin {
 
   void take_frame(Bytes frame, std::string* reply);
   void take_hello(Bytes frame, std::string* reply);
+  void take_challenge(Bytes frame, bool asks_for_secret, std::string* reply);
   void take_proof(Bytes proof, std::string* reply);
+  void take_welcome(Bytes proof);
   void take_refusal(Bytes body);
   void accept();
   void refuse(LoginFault fault, std::string* reply);
@@ -106,11 +124,14 @@ class BusLogin {
   std::string mac(Bytes label) const;
 
   Judge* const judge_ = nullptr;  // nullptr at the caller
-  Stage stage_ = Stage::kNew;     // During the login, it names the frame that is awaited.
+  const bool is_optional_ = false;
+  Stage stage_ = Stage::kNew;  // During the login, it names the frame that is awaited.
   LoginFault fault_ = LoginFault::kNone;
   LoginHello hello_;
   SocketAddresses ends_;
   std::string key_, transcript_;
+  // The caller keeps its secrets here, and after the challenge the keys that it has proved.
+  std::vector<std::string> keys_;
   std::string sending_key_, receiving_key_;
   uint64_t sent_ = 0, received_ = 0;  // the numbers of messages sent and received so far
 };

@@ -33,6 +33,36 @@ TEST_CASE("both sides of a login learn why it was refused") {
   check_refused(forbidden, LoginFault::kNoPermission);
 }
 
+TEST_CASE("any shared secret logs in, whatever the password is, and no frame shows it") {
+  using Keys = std::vector<std::string>;
+  for (const Keys& ours : {Keys{"shared"}, Keys{"shared", "ours"}, Keys{"ours", "shared"}}) {
+    for (const Keys& theirs : {Keys{"shared"}, Keys{"theirs", "shared"}}) {
+      LoginPair pair("guess", "nobody", ours);
+      pair.judge.secrets = theirs;
+      for (const std::string& frame : pair.run()) CHECK(frame.find("shared") == std::string::npos);
+      REQUIRE((pair.caller.is_accepted() && pair.callee.is_accepted()));
+      CHECK(pair.callee.is_genuine("vote", pair.caller.tag_of("vote")));
+    }
+  }
+}
+
+TEST_CASE("the password counts only if one side has no secret, and the other requires none") {
+  LoginPair offers("new key", "repl", {"ours"}), lacks;
+  lacks.judge.secrets = {"theirs"};
+  for (LoginPair* pair : {&offers, &lacks}) {
+    pair->run();
+    CHECK(pair->caller.is_accepted());
+    CHECK(!pair->callee.hello().uses_secret);
+  }
+  LoginPair differs("new key", "repl", {"ours"}), unwelcome, insists("", "repl", {"ours"});
+  differs.judge.secrets = unwelcome.judge.secrets = {"theirs"};
+  unwelcome.judge.requires_secret = true;
+  check_refused(differs, LoginFault::kWrongSecret);
+  check_refused(unwelcome, LoginFault::kNeedsSecret);
+  CHECK(insists.run()[2].empty());
+  CHECK(insists.caller.fault() == LoginFault::kLacksSecret);
+}
+
 TEST_CASE("a recorded login convinces neither a callee nor a caller") {
   const std::vector<std::string> frames = LoginPair().run();
   LoginPair pair;

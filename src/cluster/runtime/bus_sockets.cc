@@ -66,9 +66,10 @@ void BusSockets::on_accept(int fd, Transport) {
   if (!fits || silent_.size() >= silent_links_max()) close_oldest_silent();
   if (fits && links_.size() < kLinksMax && !ip.empty()) {
     const LinkId id = state_.new_link_id();
-    if (!rules_.login.is_required) tell_accepted(id, peer);
+    std::unique_ptr<BusLogin> login = guard_.answer();
+    if (login == nullptr) tell_accepted(id, peer);
     return add(id, with_tls(fd, tls_.get().cluster, TlsRole::kAcceptsNode), false,
-               rules_.login.is_required ? guard_.answer() : nullptr);
+               std::move(login));
   }
   ::close(fd);
   if (ip.empty() || !may_warn()) return;
@@ -126,7 +127,7 @@ void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
   calls_[to.link] = to;
   if (fd.ok()) {
     return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true,
-               rules_.login.is_required ? guard_.call(host, to.bus_port) : nullptr);
+               guard_.call(host, to.bus_port));
   }
   log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
   tell_login(to.link, false);
@@ -185,6 +186,10 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
     const bool matters = Bytes(why).starts_with("TLS") || Bytes(why) == BusLink::kForgedMessage;
     (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
                                                         link.peer_address().c_str(), why);
+  }
+  if (link.is_unanswered()) {
+    const action::Connect& to = calls_.at(link.id());
+    guard_.note_unanswered(host_of(to), to.bus_port, link.login() != nullptr);
   }
   if (link.is_outgoing() && link.awaits_login())
     tell_login(link.id(), false, guard_.refusal_of(*link.login(), why));
@@ -275,7 +280,7 @@ void BusSockets::begin_turn() {
 void BusSockets::tick() {
   // The statistics include the lengths of the send queues, so they are refreshed at every tick.
   stats_changed_ = true;
-  if (rules_.login.is_required) check_logins();
+  check_logins();
   probe_logins();
   listeners_.tick();
 }
@@ -288,14 +293,14 @@ void BusSockets::probe_logins() {
     connect(to);
 }
 
-// ACL DELUSER closes the links of that user, as it closes its clients.
 void BusSockets::check_logins() {
   for (const auto& [id, deadline_ms] : login_deadlines_ms_) {
     if (monotonic_clock_ms() >= deadline_ms) fail(id, "the login has timed out");
   }
   for (const auto& [id, link] : links_) {
-    if (!link->is_outgoing() && !link->awaits_login() && !guard_.has_user(*link->login()))
-      link->fail("its user was deleted");
+    if (link->awaits_login()) continue;
+    if (const char* why = guard_.reason_to_close(link->login(), link->is_outgoing()))
+      link->fail(why);
   }
 }
 

@@ -1,5 +1,5 @@
 // The listeners of the bus and all its links. What happens on them becomes inputs of the state.
-// In a failover group, the state hears nothing from a link until its login is accepted.
+// The state hears nothing from a link that has a login until that is accepted.
 //
 // Owner: the bus thread; the main thread before that runs.
 #pragma once
@@ -37,7 +37,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
         tls_(tls),
         guard_(users, cluster, rules_.login) {}
 
-  // A cluster's bus has no password, so the bus listens only on the addresses of `bind`.
+  // A cluster's bus may have no login, so the bus listens only on the addresses of `bind`.
   Status listen(const Options& options);
   // Any thread may call it. After an error the bus listens as before.
   Status follow_bind(const Options& options, int64_t port);

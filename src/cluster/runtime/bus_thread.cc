@@ -57,6 +57,7 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
   RETURN_IF_ERROR(saved ? check_mode(*saved, options) : Ok{});
   std::unique_ptr<BusThread> bus(
       new BusThread(server, replicator, options, std::move(file), saved ? &*saved : nullptr));
+  RETURN_IF_ERROR(bus->secret_.follow(options));
   if (const Status listens = bus->sockets_.listen(options); !listens.ok()) {
     log::warning("cluster", "Failed listening on port %lld (cluster), aborting.",
                  static_cast<long long>(bus->bus_port_));
@@ -200,6 +201,7 @@ void BusThread::follow_options(const Options& after) {
   slot_migrator_.follow_options(after);
   state_.set_settings(settings_of(after, bus_port_));
   copy_.follow_options(after);
+  static_cast<void>(secret_.follow(after));  // The file was checked, and each tick tries again.
   post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
 }
 

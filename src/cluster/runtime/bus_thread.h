@@ -17,6 +17,7 @@
 #include "cluster/runtime/name_lookups.h"
 #include "cluster/runtime/nodes_file.h"
 #include "cluster/slot_migration/slot_migrator.h"
+#include "server_state/cluster_secret.h"
 #include "shard/mailbox.h"
 
 namespace cobnut::replication {
@@ -66,6 +67,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   bool refuses_replicas() const override { return refuses_replicas_.load(); }
   bool may_be_replaced() const override { return may_be_replaced_.load(); }
   SlotMigrations* slot_migrator() override { return &slot_migrator_; }
+  ClusterSecret* secret() override { return &secret_; }
   void submit(AdminRequest request, Done done) override;
   Answer carry_out(AdminRequest request, Effects* effects) override;
   void publish(bool is_sharded, Bytes channel, Bytes message) override;
@@ -104,6 +106,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   const int64_t bus_port_;
   Thread thread_;
   FailoverGroup group_;
+  ClusterSecret secret_;
   SharedState state_;
   LocalNode local_;
   LocalCopy copy_;

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "acl/node_user.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "server_state/cluster.h"
+#include "server_state/cluster_secret.h"
 #include "server_state/cluster_state.h"
 #include "server_state/failover_group.h"
 #include "server_state/users.h"
@@ -17,10 +20,19 @@ namespace {
 constexpr int64_t kLoginWarningPeriodMs = 60'000;
 constexpr size_t kWarningsMax = 16;  // different ones in a period, for each direction
 constexpr size_t kShownBytesMax = 80;
+constexpr size_t kStrictNodesMax = 4096;
 static_assert(kLoginTextBytesMax > acl::kNameBytesMax);
+
+constexpr Bytes kNoSharedSecret =
+    "the two nodes share no secret. Compare their cluster-secret-file";
 
 std::string peer_entry_of(const std::string& host, uint16_t bus_port) {
   return host + ":" + std::to_string(bus_port);
+}
+
+std::string as_user(const LoginHello& hello) {
+  if (hello.user.empty() || hello.uses_secret) return {};
+  return " as user " + printable(hello.user, kShownBytesMax);
 }
 
 bool may_warn(std::map<std::string, int64_t>& recent, const std::string& what, int64_t now_ms) {
@@ -46,7 +58,14 @@ Bytes text_for_caller(LoginFault fault) {
     case LoginFault::kNotALogin:
       return "the answer is not that of a member of a failover group. Check failover-peers";
     case LoginFault::kUnproven:
-      return "the server at that address does not know the password, so it is not a member";
+      return "the server at that address does not know the password or the secret, so it is not a "
+             "member";
+    case LoginFault::kWrongSecret:
+      return kNoSharedSecret;
+    case LoginFault::kNeedsSecret:
+      return "that node requires the secret. Set cluster-secret-file here";
+    case LoginFault::kLacksSecret:
+      return "that node has no cluster-secret-file, and cluster-require-secret is yes here";
   }
   return {};
 }
@@ -55,7 +74,12 @@ Bytes text_for_callee(LoginFault fault) {
   switch (fault) {
     case LoginFault::kNone:
     case LoginFault::kUnproven:
+    case LoginFault::kLacksSecret:
       return {};
+    case LoginFault::kWrongSecret:
+      return kNoSharedSecret;
+    case LoginFault::kNeedsSecret:
+      return "it has no cluster-secret-file, and this node takes no password in its place";
     case LoginFault::kWrongPassword:
       return "the password is wrong, or the user is unknown or off. A member logs in with its "
              "masteruser and masterauth, which defaults to requirepass";
@@ -75,6 +99,17 @@ Bytes text_for_callee(LoginFault fault) {
 
 }  // namespace
 
+ClusterSecret& LoginGuard::secret() const { return *cluster_.cluster->secret(); }
+
+// ACL DELUSER closes the links of that user, as it closes its clients.
+const char* LoginGuard::reason_to_close(const BusLogin* login, bool is_outgoing) {
+  if (login != nullptr && login->hello().uses_secret) return nullptr;
+  if (secret().is_required()) return "it was opened without the secret";
+  const bool has_user =
+      login == nullptr || is_outgoing || users_.find(login->hello().user) != nullptr;
+  return has_user ? nullptr : "its user was deleted";
+}
+
 // ---- the caller
 
 // Returns whether this member has no password to log in with, although it requires one from others.
@@ -83,11 +118,23 @@ bool LoginGuard::lacks_password() const {
   return rules_.password_hash == acl::password_hash("") && !users_.default_is_open();
 }
 
+// A node of a cluster names no user, so that it cannot pass for a member of a group.
 std::unique_ptr<BusLogin> LoginGuard::call(const std::string& host, uint16_t bus_port) {
-  std::string key = lacks_password() ? random_hex(64) : rules_.password_hash;
+  std::string entry = peer_entry_of(host, bus_port), key;
+  if (!is_group() && !secret().is_required() && !strict_nodes_.contains(entry)) return nullptr;
+  if (takes_passwords()) key = lacks_password() ? random_hex(64) : rules_.password_hash;
   return std::make_unique<BusLogin>(
-      LoginHello{.user = rules_.user, .entry = peer_entry_of(host, bus_port), .address = {}},
-      std::move(key));
+      LoginHello{.user = rules_.user, .entry = std::move(entry), .address = {}}, std::move(key),
+      secret_keys());
+}
+
+void LoginGuard::note_unanswered(const std::string& host, uint16_t bus_port, bool had_login) {
+  if (had_login) {
+    strict_nodes_.erase(peer_entry_of(host, bus_port));
+  } else if (!secret_keys().empty()) {
+    if (strict_nodes_.size() == kStrictNodesMax) strict_nodes_.clear();
+    strict_nodes_.insert(peer_entry_of(host, bus_port));
+  }
 }
 
 Bytes LoginGuard::explain_call(const BusLogin& login) const {
@@ -111,27 +158,30 @@ std::string LoginGuard::refusal_of(const BusLogin& login, Bytes why) const {
 }
 
 void LoginGuard::report_call(const BusLogin& login, Bytes why, int64_t now_ms) {
+  if (login.fault() != LoginFault::kNone) secret().logins_failed++;
   std::string text(explain_call(login));
   if (text.empty()) {
-    text = std::string(why) +
-           ". If that server runs, check that it has failover-peers and the same tls-cluster";
+    text = std::string(why) + ". If that server runs, check that it has " +
+           (is_group() ? "failover-peers" : "a cluster-secret-file") + " and the same tls-cluster";
   }
   const LoginHello& hello = login.hello();
   if (!may_warn(calls_, hello.entry + " " + text, now_ms)) return;
-  log::warning("failover", "cannot log in to the bus at %s as user %s: %s", hello.entry.c_str(),
-               printable(hello.user, kShownBytesMax).c_str(), text.c_str());
+  log::warning(is_group() ? "failover" : "cluster", "cannot log in to the bus at %s%s: %s",
+               hello.entry.c_str(), as_user(hello).c_str(), text.c_str());
 }
 
 // ---- the callee
 
 std::unique_ptr<BusLogin> LoginGuard::answer() {
+  const bool is_optional = !is_group() && !secret().is_required();
+  if (is_optional && secret_keys().empty()) return nullptr;
   Judge& judge = *this;
-  return std::make_unique<BusLogin>(judge);
+  return std::make_unique<BusLogin>(judge, is_optional);
 }
 
-bool LoginGuard::has_user(const BusLogin& login) {
-  return users_.find(login.hello().user) != nullptr;
-}
+std::vector<std::string> LoginGuard::secret_keys() { return secret().keys(); }
+
+bool LoginGuard::takes_passwords() { return is_group() && !secret().is_required(); }
 
 bool LoginGuard::is_protected(bool is_loopback) {
   return !is_loopback && rules_.is_protected && !users_.default_needs_password();
@@ -152,8 +202,11 @@ std::vector<std::string> LoginGuard::keys_of(Bytes user) {
 // too, so the login is refused only if the caller has dialed another member's entry in
 // failover-peers.
 LoginFault LoginGuard::admit(const LoginHello& hello, Bytes own_address) {
-  const acl::UserPointer user = users_.find(hello.user);
-  if (user == nullptr || !users_.may_run(*user, {"psync"})) return LoginFault::kNoPermission;
+  if (hello.user.empty() == is_group()) return LoginFault::kWrongMember;
+  if (!hello.uses_secret) {
+    const acl::UserPointer user = users_.find(hello.user);
+    if (user == nullptr || !users_.may_run(*user, {"psync"})) return LoginFault::kNoPermission;
+  }
   if (hello.address != own_address && is_entry_of_another(hello.entry))
     return LoginFault::kWrongMember;
   return LoginFault::kNone;
@@ -176,19 +229,27 @@ bool LoginGuard::is_entry_of_another(Bytes entry) const {
 void LoginGuard::report_answer(const BusLogin& login, Bytes why, int64_t now_ms) {
   const LoginFault fault = login.fault();
   const std::string &address = login.ends().address, &user = login.hello().user;
-  if (fault == LoginFault::kWrongPassword || fault == LoginFault::kNoPermission) {
-    const bool is_auth = fault == LoginFault::kWrongPassword;
+  if (fault != LoginFault::kNone) secret().logins_refused++;
+  if (fault == LoginFault::kWrongPassword || fault == LoginFault::kNoPermission ||
+      fault == LoginFault::kWrongSecret) {
+    const bool is_auth = fault != LoginFault::kNoPermission;
     users_.denials.add(is_auth ? acl::Reason::kAuth : acl::Reason::kCommand, "toplevel",
-                       is_auth ? "AUTH" : "psync", user, "bus addr=" + address, wall_clock_ms());
+                       is_auth ? "AUTH" : "psync",
+                       login.hello().uses_secret ? acl::kNodeUser : Bytes(user),
+                       "bus addr=" + address, wall_clock_ms());
   }
   const std::string ip = address.substr(0, address.rfind(':'));
-  const std::string text(fault == LoginFault::kNone ? why : text_for_callee(fault));
+  std::string text(fault == LoginFault::kNone ? why : text_for_callee(fault));
+  if (fault == LoginFault::kNotALogin && !is_group() && secret().is_required())
+    text =
+        "it has sent no login, and cluster-require-secret is yes. A node that has a "
+        "cluster-secret-file tries again with it";
   // A probe of the port, or a member that stops, closes the link without a fault.
   const bool warns = (fault != LoginFault::kNone || why.starts_with("TLS")) &&
                      may_warn(answers_, ip + " " + text, now_ms);
-  const std::string as = user.empty() ? "" : " as user " + printable(user, kShownBytesMax);
-  (warns ? log::warning : log::debug)("failover", "the bus refuses %s%s: %s", ip.c_str(),
-                                      as.c_str(), text.c_str());
+  (warns ? log::warning : log::debug)(is_group() ? "failover" : "cluster",
+                                      "the bus refuses %s%s: %s", ip.c_str(),
+                                      as_user(login.hello()).c_str(), text.c_str());
 }
 
 }  // namespace cobnut::cluster

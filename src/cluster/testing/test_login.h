@@ -16,17 +16,21 @@ struct FixedJudge final : BusLogin::Judge {
     return user == "repl" ? keys : std::vector<std::string>();
   }
   LoginFault admit(const LoginHello&, Bytes) override { return verdict; }
+  std::vector<std::string> secret_keys() override { return secrets; }
+  bool takes_passwords() override { return !requires_secret; }
 
   std::vector<std::string> keys = {"old key", "new key"};
-  bool protects = false;
+  std::vector<std::string> secrets;
+  bool protects = false, requires_secret = false;
   LoginFault verdict = LoginFault::kNone;
 };
 
 // Both sides of a login that has just begun. `hello` is the caller's first frame, which the callee
 // has not received yet.
 struct LoginPair {
-  explicit LoginPair(std::string key = "new key", std::string user = "repl")
-      : caller({std::move(user), "b:16379", ""}, std::move(key)),
+  explicit LoginPair(std::string key = "new key", std::string user = "repl",
+                     std::vector<std::string> secrets = {})
+      : caller({std::move(user), "b:16379", ""}, std::move(key), std::move(secrets)),
         hello(caller.begin({"10.0.0.2:16379", "10.0.0.1:50000", false})) {
     callee.begin({"10.0.0.1:50000", "10.0.0.2:16379", false});
   }

@@ -6,6 +6,7 @@
 #include "clients/session.h"
 #include "command_api/arguments.h"
 #include "commands/client/client_support.h"
+#include "commands/client/node_auth.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
 #include "commands/values.h"
@@ -67,7 +68,7 @@ bool authenticate(Context& cx, Bytes command, Bytes user, Bytes password) {
 }
 
 void cmd_auth(Context& cx, Args args) {
-  if (args.size() > 3) return cx.reply.error(err::kSyntax);
+  if (args.size() > 3) return authenticate_node(cx, args);
   const bool names_user = args.size() == 3;
   if (!names_user && !cx.server.users.default_needs_password())
     return cx.reply.error(err::kNoPassword);

@@ -25,6 +25,7 @@
 #include "script/script_running.h"
 #include "server_state/archive.h"
 #include "server_state/cluster.h"
+#include "server_state/cluster_secret.h"
 #include "server_state/failover_group.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/slot_migrations.h"
@@ -216,6 +217,11 @@ void gather_cluster(const Server& server, ServerStats& stats) {
   gather_backups(server, stats.cluster);
   if (const SlotMigrations* slot_migrator = server.cluster.cluster->slot_migrator())
     stats.cluster.moves = slot_migrator->active();
+  if (const ClusterSecret* secret = server.cluster.cluster->secret()) {
+    stats.cluster.secrets = secret->keys().size();
+    stats.cluster.logins_refused = secret->logins_refused.load();
+    stats.cluster.logins_failed = secret->logins_failed.load();
+  }
   const Options& options = server.options.current();
   if (server.has_http_port.load()) stats.cluster.console_ip = console_ip(options);
   if (!stats.cluster.console_ip.empty())

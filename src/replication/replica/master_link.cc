@@ -199,7 +199,7 @@ void MasterLink::connected(Result<int> socket) {
   heard(told_ms_);
   handshake_input_.clear();
   handshake_lines_ = handshake_line_reader();
-  ask(Stage::kPing);
+  begin_handshake();
   home_.link_changed();
 }
 

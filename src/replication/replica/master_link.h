@@ -23,6 +23,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "config/options.h"
 #include "peer/connecting.h"
@@ -36,6 +37,7 @@
 #include "replication/replica/master_identity.h"
 #include "replication/replica/snapshot_loader.h"
 #include "resp/reply_parser.h"
+#include "server_state/cluster_secret.h"
 #include "server_state/replication.h"
 
 namespace cobnut::replication {
@@ -72,6 +74,7 @@ class MasterLink final : private PeerSocket::Owner {
     // Returns the interface to the cluster code, or null outside of cluster mode.
     virtual BackupHooks* backup_hooks() = 0;
     virtual std::string node_id() = 0;  // Returns this server's node id. REQUIRES: cluster mode.
+    virtual ClusterSecret& cluster_secret() = 0;  // REQUIRES: cluster mode.
     // Promotes this replica as CLUSTER FAILOVER FORCE does. REQUIRES: cluster mode.
     virtual void take_over() = 0;
     // Returns false while the master's changes must wait, for example because writes are paused.
@@ -116,6 +119,8 @@ class MasterLink final : private PeerSocket::Owner {
     kWaits,  // waiting for the next attempt to connect
     kConnecting,
     // The handshake, in order. Each stage waits for the reply to one request.
+    kChallenge,
+    kProof,
     kPing,
     kAuth,
     kPort,
@@ -147,6 +152,9 @@ class MasterLink final : private PeerSocket::Owner {
   void fail(const std::string& why);
   void disconnect();
   void wait_longer();
+  void begin_handshake();
+  void challenge_answered(const std::string& line);
+  void proof_answered(const std::string& line);
   void ask(Stage stage);
   void send(std::initializer_list<Bytes> argv);
   void send_psync();
@@ -183,6 +191,7 @@ class MasterLink final : private PeerSocket::Owner {
   std::unique_ptr<ListedPeer> listed_;  // the master's entry in CLIENT LIST, while it is connected
   std::string handshake_input_;
   LineReader handshake_lines_;
+  std::vector<std::string> master_proofs_;  // the replies that would prove a secret in kProof
   std::string sync_id_;
   int64_t sync_offset_ = 0;
   bool needs_full_sync_ = false;  // set when a command of the master has hit a damaged cold value

@@ -86,6 +86,10 @@ void MasterLink::send_psync() {
 void MasterLink::answered(const std::string& line) {
   const auto is = [&](Bytes begin) { return Bytes(line).starts_with(begin); };
   switch (stage_) {
+    case Stage::kChallenge:
+      return challenge_answered(line);
+    case Stage::kProof:
+      return proof_answered(line);
     case Stage::kPing:
       // The old master of a forming group may have no password, and would refuse `requirepass`.
       if (is("+") && options_.masterauth.empty() && options_.masteruser.empty())

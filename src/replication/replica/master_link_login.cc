@@ -1,0 +1,54 @@
+// The part of MasterLink that logs in with the cluster's secret (server_state/node_login.h).
+#include <algorithm>
+#include <vector>
+
+#include "acl/node_user.h"
+#include "base/random.h"
+#include "rdb/origin.h"
+#include "replication/replica/master_link.h"
+#include "resp/request_encoder.h"
+#include "server_state/cluster_secret.h"
+#include "server_state/node_login.h"
+
+namespace cobnut::replication {
+
+// A plain replica follows a server outside of its group, which has no secret.
+void MasterLink::begin_handshake() {
+  if (master_.id.empty() || options_.cluster_secret_file.empty()) return ask(Stage::kPing);
+  stage_ = Stage::kChallenge;
+  socket_->send(kNodeGreeting);
+}
+
+void MasterLink::challenge_answered(const std::string& line) {
+  if (line.starts_with("-DENIED") || line.starts_with("-ERR max number"))
+    return fail("it answered AUTH with " + line);
+  const ClusterSecret& secret = home_.cluster_secret();
+  const std::vector<std::string> keys = secret.keys();
+  const Bytes challenge = line.starts_with('+') ? Bytes(line).substr(1) : Bytes();
+  const Bytes id = challenge.substr(0, master_.id.size());
+  if (keys.empty() || !rdb::Origin::is_id(id)) {
+    if (!secret.is_required()) return ask(Stage::kPing);
+    return fail("it has no cluster-secret-file, and cluster-require-secret is yes here");
+  }
+  if (!may_sync_from(master_.id, id)) return check_id(id);
+
+  const std::string nonce = random_hex(64);
+  std::vector<std::string> words = {"AUTH", std::string(acl::kNodeUser), "PROOF", nonce};
+  master_proofs_.clear();
+  for (const std::string& key : keys) {
+    words.push_back(node_proof(key, kProofOfReplica, challenge, nonce));
+    master_proofs_.push_back("+" + node_proof(key, kProofOfMaster, challenge, nonce));
+  }
+  stage_ = Stage::kProof;
+  socket_->send(encode_request(std::vector<Bytes>(words.begin(), words.end())));
+}
+
+void MasterLink::proof_answered(const std::string& line) {
+  const auto is_proof = [&](const std::string& proof) { return same_secret(line, proof); };
+  if (std::ranges::any_of(master_proofs_, is_proof)) return ask(Stage::kPort);
+  home_.cluster_secret().logins_failed++;
+  fail(line.starts_with('-') ? "it refuses the secret: " + line
+                             : "it does not know the secret, so it is not the master");
+}
+
+}  // namespace cobnut::replication
