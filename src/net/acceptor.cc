@@ -50,6 +50,7 @@ Status Acceptor::move(const Options& options) {
 
 void Acceptor::start() {
   loops_[0]->add_on_tick([this] { listeners_.tick(); });
+  loops_[0]->add_on_tick([this] { spares_.tick(); });
   loops_[0]->set_on_stop([this] { close(); });
 }
 
@@ -111,12 +112,15 @@ void Acceptor::admit(std::shared_ptr<ClientInfo> info) {
   for (const auto& loop : loops_) {
     if (loop->connections() < least->connections()) least = loop.get();
   }
-  if (clients() >= static_cast<size_t>(options.maxclients) || !fits_descriptor_budget(fd)) {
+  const bool is_denied =
+      !info->local && options.protected_mode && !server_.users.default_needs_password();
+  const bool is_full = clients() - spares_.count() >= static_cast<size_t>(options.maxclients);
+  const bool may_be_member =
+      options.has_failover_group() && !info->wants_master && !info->unix_socket && !is_denied;
+  if (!fits_descriptor_budget(fd) || (is_full && !(may_be_member && spares_.make_room()))) {
     server_.counters[0].count_error(ErrorKind::kConnections);
     return refuse(fd, tls ? "" : kTooManyClientsText);
   }
-  const bool is_denied =
-      !info->local && options.protected_mode && !server_.users.default_needs_password();
   if (is_denied && !tls) return refuse(fd, kProtectedModeText);
   if (!info->unix_socket) tune_tcp(fd, options.tcp_keepalive);
 
@@ -124,6 +128,7 @@ void Acceptor::admit(std::shared_ptr<ClientInfo> info) {
   info->connected_ms = monotonic_clock_ms();
   info->last_active_ms.store(info->connected_ms, std::memory_order_relaxed);
   info->needs_no_login = server_.users.default_is_open();
+  if (is_full) return spares_.add(*loops_[0], std::move(info));
   LoopCounters& counters = server_.counters[0];
   (is_denied ? counters.connections_rejected : counters.connections_received).add();
   least->adopt(std::move(info), is_denied ? kProtectedModeText : "");

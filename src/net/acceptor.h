@@ -13,6 +13,7 @@
 #include "io/listener_set.h"
 #include "io/sockets.h"
 #include "net/loop_thread.h"
+#include "net/spare_connections.h"
 
 namespace cobnut {
 
@@ -64,6 +65,7 @@ class Acceptor final : private ListenerSet::Owner {
   Server& server_;
   std::span<const std::unique_ptr<LoopThread>> loops_;
   ListenerSet listeners_{*this};
+  SpareConnections spares_;
   bool stopped_ = false;
   std::latch closed_{1};
   std::atomic<uint64_t> uncounted_refusals_{0};  // The first loop adds them to its counter.

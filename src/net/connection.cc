@@ -9,7 +9,9 @@
 #include "executor/admission/client_memory.h"
 #include "io/lingering.h"
 #include "io/tls.h"
+#include "net/acceptor.h"
 #include "net/loop_thread.h"
+#include "server_state/node_login.h"
 
 namespace cobnut {
 namespace {
@@ -54,6 +56,24 @@ void Connection::refuse(Bytes reply) {
   thread().home().sessions.touch(*this);
 }
 
+// A TLS client that has sent nothing may never finish its handshake, so it gets no reply.
+void Connection::turn_away() {
+  const bool is_silent = info().received_bytes.get() == 0;
+  const bool has_greeted = !awaits_greeting_;
+  awaits_greeting_ = false;
+  if (closing) return;
+  thread().home().counters.connections_rejected.add();
+  thread().home().counters.count_error(ErrorKind::kConnections);
+  has_greeted || (is_silent && info().tls) ? close() : refuse(kTooManyClientsText);
+}
+
+// A node sends its greeting in one write.
+[[gnu::cold]] void Connection::check_greeting() {
+  if (!input.unread().starts_with(kNodeGreeting)) return turn_away();
+  awaits_greeting_ = false;
+  thread().home().counters.connections_received.add();
+}
+
 // What the parser knows to be missing of the argument that is arriving, with its line end.
 size_t Connection::missing_bytes() const {
   const size_t have = input.unread().size();
@@ -79,6 +99,8 @@ void Connection::on_read(size_t bytes) {
   home.counters.reads.add();
   info().received_bytes.add(bytes);
   info().last_active_ms.store(thread().now_ms(), std::memory_order_relaxed);
+  if (awaits_greeting_) [[unlikely]]
+    check_greeting();
   home.sessions.ready(*this);
   if (bytes >= kReadLeast) [[unlikely]]
     look_for_big_arg();

@@ -39,10 +39,16 @@ class Connection final : private Stream::Owner, public Session {
   bool idle_since(int64_t monotonic_ms);
   void check_output_limits();  // client-output-buffer-limit; also called once a second
 
+  // -- for a connection beyond maxclients (spare_connections.h)
+  void await_greeting() { awaits_greeting_ = true; }
+  bool awaits_greeting() const { return awaits_greeting_; }
+  void turn_away();
+
  private:
   bool handle_closed_ : 1 = false;    // it exists only until a message has arrived
   bool expects_big_arg_ : 1 = false;  // its last long read was part of one
   bool lingers_ : 1 = false;          // it has sent its last byte, and discards its input
+  bool awaits_greeting_ : 1 = false;  // it is refused unless its first request is that of a node
 
  public:
   Connection* previous = nullptr;  // links of the loop's list
@@ -63,6 +69,7 @@ class Connection final : private Stream::Owner, public Session {
   LoopThread& thread() const;
   size_t missing_bytes() const;
   void look_for_big_arg();
+  void check_greeting();
   bool done() const;
   bool outlives_peer() const;
   bool on_write_error(int error);

@@ -65,6 +65,13 @@ void LoopThread::adopt(std::shared_ptr<ClientInfo> client, Bytes refusal) {
       [this, client = std::move(client), refusal]() mutable { add(std::move(client), refusal); });
 }
 
+void LoopThread::adopt_now(std::shared_ptr<ClientInfo> client) {
+  connections_.fetch_add(1, std::memory_order_relaxed);
+  client->loop = this;
+  client->home = &executor_.home();
+  add(std::move(client), {});
+}
+
 void LoopThread::begin_stop() {
   post_call([this] { stop_now(); });
 }

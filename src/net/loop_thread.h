@@ -66,6 +66,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   WorkWatch& work_watch() { return work_watch_; }    // only that of the first loop is used
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
   void destroy(Connection& connection);
+  void adopt_now(std::shared_ptr<ClientInfo> client);  // Its connection exists when this returns.
   void run_early_turn();  // in the midst of the poll, which has read much already
   // Called when the loop has been told to stop, before its connections close.
   void set_on_stop(std::function<void()> on_stop) { on_stop_ = std::move(on_stop); }

@@ -12,9 +12,11 @@
 
 namespace cobnut::replication {
 
-// A plain replica follows a server outside of its group, which has no secret.
+// A plain replica follows a server outside of its group, which has no secret. A member greets even
+// without a secret, because that admits it beyond maxclients (net/spare_connections.h).
 void MasterLink::begin_handshake() {
-  if (master_.id.empty() || options_.cluster_secret_file.empty()) return ask(Stage::kPing);
+  const bool greets = options_.has_failover_group() || !options_.cluster_secret_file.empty();
+  if (master_.id.empty() || !greets) return ask(Stage::kPing);
   stage_ = Stage::kChallenge;
   socket_->send(kNodeGreeting);
 }
