@@ -206,6 +206,8 @@ _cobnut_flags="
   --cluster-config-file
   --cluster-seeds
   --cluster-port
+  --cluster-secret-file
+  --cluster-require-secret
   --cluster-node-timeout
   --cluster-manual-failover-timeout
   --cluster-blacklist-ttl
@@ -524,6 +526,7 @@ _cobnut() {
     --sentinel-port) words="0" ;;
     --cluster-enabled) words="yes no" ;;
     --cluster-port) words="0" ;;
+    --cluster-require-secret) words="yes no" ;;
     --cluster-node-timeout) words="15000" ;;
     --cluster-manual-failover-timeout) words="5000" ;;
     --cluster-blacklist-ttl) words="60" ;;
