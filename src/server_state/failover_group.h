@@ -35,6 +35,7 @@ struct PeerView {
 
   // The settings in which it differs from this member, such as "users" or "maxmemory".
   std::vector<std::string> differences;
+  std::string refusal;  // It says why the peer refuses this member's login, or is empty.
   AnnouncedAddress announced;
 
   // The address at which the entry has last answered on the bus. It is empty if `host` is an

@@ -5,8 +5,10 @@
 
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/refusals.h"
 #include "cluster/failover/twins.h"
 #include "cluster/state/links.h"
 #include "cluster/state/roles.h"
@@ -61,6 +63,7 @@ std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) 
   if (std::holds_alternative<input::Tick>(input)) tick(bus);
   if (const auto* opened = std::get_if<input::Connected>(&input)) peer_link_connected(bus, *opened);
   if (const auto* closed = std::get_if<input::Closed>(&input)) peer_link_closed(bus, closed->link);
+  if (const auto* login = std::get_if<input::LoginEnded>(&input)) take_login_result(bus, *login);
   if (const auto* start = std::get_if<input::Start>(&input)) {
     bus.failover.is_restored = start->is_snapshot;
     bus.actions->refusal = reason_to_refuse_data(bus, start->is_snapshot);
@@ -146,6 +149,7 @@ action::Answer Failover::carry_out(BusContext& bus, ManualFailover& manual,
   } else if (std::holds_alternative<admin_request::FoundGroup>(request.request)) {
     if (!bus.failover.is_formed()) done = Error{"This server is in no group yet"};
     if (has_master) done = Error{"The group has a master. Use FAILOVER to change it"};
+    if (done.ok()) done = check_takeover(bus, std::get<admin_request::FoundGroup>(request.request));
     if (done.ok()) done = found_group_alone(bus);
   } else if (handover != nullptr && handover->is_called_off) {
     if (!manual.is_under_way()) done = Error{"No failover in progress."};
@@ -231,6 +235,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .master_port = settings.master_port,
                        .token = settings.token};
   report.announced = settings.announced;
+  report.lacks_login = lacks_login(bus);
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
   if (peers_agree(bus) && state.peers.back().is_listed) return report;
   for (const auto& node : bus.members.all())

@@ -6,6 +6,7 @@
 #include "cluster/failover/founder.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/refusals.h"
 #include "cluster/failover/risks.h"
 #include "cluster/majority.h"
 #include "cluster/state/voters.h"
@@ -108,6 +109,7 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .offset = report.offset,
           .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
           .differences = differences_of(bus, peer),
+          .refusal = peer.login_refusal,
           .announced = report.announced,
           .ip = peer.ip,
           .bus_port = peer.entry.bus_port};
@@ -163,10 +165,10 @@ std::string unanswering_callers(const BusContext& bus) {
 }
 
 std::string explain_wait(const BusContext& bus, const GroupStatus& status, const NodeIds& unheard) {
-  const std::string advice =
-      ". If these never return, FAILOVER TAKEOVER at one member founds a new group from its data";
   if (status.state == GroupState::kOk) return {};
   if (status.state == GroupState::kRemoved) return "This server was removed from its group";
+  if (std::string refusals = describe_refusals(bus); !refusals.empty()) return refusals;
+  const std::string advice = ". " + takeover_advice(bus);
   if (status.state == GroupState::kNoMajority) {
     if (std::string callers = unanswering_callers(bus); !callers.empty()) return callers;
     return "This member reaches no majority of its group, and waits for " +

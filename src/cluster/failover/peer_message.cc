@@ -25,7 +25,8 @@ constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
                                               &PeerReport::has_link,
                                               &PeerReport::can_lose_one,
                                               &PeerReport::has_known_master,
-                                              &PeerReport::is_at_saved_entry};
+                                              &PeerReport::is_at_saved_entry,
+                                              &PeerReport::lacks_login};
 
 std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;

@@ -2,6 +2,7 @@
 
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/failover/login_risk.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/twins.h"
 #include "cluster/majority.h"
@@ -72,6 +73,7 @@ std::string risk_of_roster(const BusContext& bus) {
 std::string risk_of_group(const BusContext& bus, bool is_ready) {
   if (!bus.can_save) return flaw_of_member(bus, bus.myself().id);
   if (std::string twins = describe_twins(bus); !twins.empty()) return twins;
+  if (std::string logins = login_risk(bus); !logins.empty()) return logins;
   if (bus.myself().is_master()) return risk_of_roster(bus);
   if (!is_ready) return "This member is not in sync";
   const Peer& master = *peer_with(bus, bus.myself().head().id);

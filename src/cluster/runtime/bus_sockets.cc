@@ -32,6 +32,10 @@ std::string ip_of(const std::string& address) {
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
 
+const std::string& host_of(const action::Connect& to) {
+  return to.seed_host.empty() ? to.ip : to.seed_host;
+}
+
 bool is_known_to_state(const BusLink& link) { return link.is_outgoing() || !link.awaits_login(); }
 
 }  // namespace
@@ -62,9 +66,10 @@ void BusSockets::on_accept(int fd, Transport) {
   if (!fits || silent_.size() >= silent_links_max()) close_oldest_silent();
   if (fits && links_.size() < kLinksMax && !ip.empty()) {
     const LinkId id = state_.new_link_id();
-    if (!rules_.login.is_required) tell_accepted(id, peer);
+    std::unique_ptr<BusLogin> login = guard_.answer();
+    if (login == nullptr) tell_accepted(id, peer);
     return add(id, with_tls(fd, tls_.get().cluster, TlsRole::kAcceptsNode), false,
-               rules_.login.is_required ? guard_.answer() : nullptr);
+               std::move(login));
   }
   ::close(fd);
   if (ip.empty() || !may_warn()) return;
@@ -132,12 +137,15 @@ void BusSockets::follow_names(const GroupView& view) {
 }
 
 void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
-  const std::string& host = to.seed_host.empty() ? to.ip : to.seed_host;
+  const std::string& host = host_of(to);
+  calls_[to.link] = to;
   if (fd.ok()) {
     return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true,
-               rules_.login.is_required ? guard_.call(host, to.bus_port) : nullptr);
+               guard_.call(host, to.bus_port));
   }
   log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
+  tell_login(to.link, false);
+  calls_.erase(to.link);
   state_.step(input::Closed{to.link});
 }
 
@@ -146,7 +154,11 @@ void BusSockets::add(LinkId id, const ConnectedSocket& socket, bool is_outgoing,
   tune_tcp(socket.fd, rules_.keepalive_s);
   BusLink::Home& home = *this;
   auto link = std::make_unique<BusLink>(home, id, is_outgoing, std::move(login));
-  if (!link->open(loop_, socket)) return tell_closed(*link);
+  if (!link->open(loop_, socket)) {
+    if (is_outgoing) tell_login(id, false);
+    calls_.erase(id);
+    return tell_closed(*link);
+  }
   if (link->awaits_login()) login_deadlines_ms_[id] = monotonic_clock_ms() + kLoginMsMax;
   links_.emplace(id, std::move(link));
   if (!is_outgoing) silent_.insert(id);
@@ -171,8 +183,10 @@ void BusSockets::fail(LinkId id, const char* why) {
 void BusSockets::on_connected(BusLink& link) {
   login_deadlines_ms_.erase(link.id());
   stats_changed_ = true;
-  if (link.is_outgoing())
+  if (link.is_outgoing()) {
+    tell_login(link.id(), true);
     return state_.step(input::Connected{link.id(), addresses_.address_of(link.id())});
+  }
   silent_.erase(link.id());
   tell_accepted(link.id(), link.login()->ends());
 }
@@ -187,8 +201,22 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
     (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
                                                         link.peer_address().c_str(), why);
   }
+  if (link.is_unanswered()) {
+    const action::Connect& to = calls_.at(link.id());
+    guard_.note_unanswered(host_of(to), to.bus_port, link.login() != nullptr);
+  }
+  if (link.is_outgoing() && link.awaits_login())
+    tell_login(link.id(), false, guard_.refusal_of(*link.login(), why));
   tell_closed(link);
   stats_changed_ = true;
+}
+
+void BusSockets::tell_login(LinkId id, bool is_accepted, std::string refusal) {
+  if (!rules_.login.is_required) return;
+  const action::Connect& to = calls_.at(id);
+  const bool is_answered = is_accepted || !refusal.empty();
+  if (probes_.end_login(host_of(to), to, is_answered, loop_.now_ms()) && is_accepted) close(id);
+  state_.step(input::LoginEnded{host_of(to), to.bus_port, is_accepted, std::move(refusal)});
 }
 
 void BusSockets::tell_closed(const BusLink& link) {
@@ -200,6 +228,7 @@ void BusSockets::on_closed(BusLink& link) {
   silent_.erase(id);
   login_deadlines_ms_.erase(id);
   addresses_.remove_link(id);
+  calls_.erase(id);
   links_.erase(id);
 }
 
@@ -266,18 +295,27 @@ void BusSockets::begin_turn() {
 void BusSockets::tick() {
   // The statistics include the lengths of the send queues, so they are refreshed at every tick.
   stats_changed_ = true;
-  if (rules_.login.is_required) check_logins();
+  check_logins();
+  probe_logins();
   listeners_.tick();
 }
 
-// ACL DELUSER closes the links of that user, as it closes its clients.
+// The state does not know the link of a probe, so it ignores its Connected and Closed.
+void BusSockets::probe_logins() {
+  const auto new_link_id = [this] { return state_.new_link_id(); };
+  for (const action::Connect& to :
+       probes_.take_due(rules_.login.peers, loop_.now_ms(), new_link_id))
+    connect(to);
+}
+
 void BusSockets::check_logins() {
   for (const auto& [id, deadline_ms] : login_deadlines_ms_) {
     if (monotonic_clock_ms() >= deadline_ms) fail(id, "the login has timed out");
   }
   for (const auto& [id, link] : links_) {
-    if (!link->is_outgoing() && !link->awaits_login() && !guard_.has_user(*link->login()))
-      link->fail("its user was deleted");
+    if (link->awaits_login()) continue;
+    if (const char* why = guard_.reason_to_close(link->login(), link->is_outgoing()))
+      link->fail(why);
   }
 }
 

@@ -1,5 +1,5 @@
 // The listeners of the bus and all its links. What happens on them becomes inputs of the state.
-// In a failover group, the state hears nothing from a link until its login is accepted.
+// The state hears nothing from a link that has a login until that is accepted.
 //
 // Owner: the bus thread; the main thread before that runs.
 #pragma once
@@ -16,6 +16,7 @@
 #include "cluster/runtime/bus_link.h"
 #include "cluster/runtime/bus_options.h"
 #include "cluster/runtime/login_guard.h"
+#include "cluster/runtime/login_probes.h"
 #include "cluster/runtime/shared_state.h"
 #include "io/current_tls.h"
 #include "io/listener_set.h"
@@ -37,7 +38,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
         tls_(tls),
         guard_(users, cluster, rules_.login) {}
 
-  // A cluster's bus has no password, so the bus listens only on the addresses of `bind`.
+  // A cluster's bus may have no login, so the bus listens only on the addresses of `bind`.
   Status listen(const Options& options);
   // Any thread may call it. After an error the bus listens as before.
   Status follow_bind(const Options& options, int64_t port);
@@ -79,7 +80,9 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
            std::unique_ptr<BusLogin> login);
   void tell_accepted(LinkId id, const SocketAddresses& ends);
   void tell_closed(const BusLink& link);
+  void tell_login(LinkId id, bool is_accepted, std::string refusal = {});
   void check_logins();
+  void probe_logins();
   BusLink* find(LinkId id);  // nullptr: it is closed
   bool take(BusLink& link, Bytes raw);
   void pause_reading(BusLink& link);
@@ -93,6 +96,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   const CurrentTls& tls_;
   LinkRules rules_;
   LoginGuard guard_;
+  LoginProbes probes_;
   ListenerSet listeners_{*this};
   std::map<LinkId, std::unique_ptr<BusLink>> links_;
   // Incoming links without a message so far, the oldest first. A node speaks at once, so these are
@@ -101,6 +105,7 @@ class BusSockets final : private BusLink::Home, private ListenerSet::Owner {
   std::map<LinkId, int64_t> login_deadlines_ms_;  // for the links that await their login
   AddressTable addresses_;
   std::map<LinkId, Lookup> lookups_;
+  std::map<LinkId, action::Connect> calls_;  // where each outgoing link leads
   // The results of lookups that ended after their link was given up, by name. Each serves one later
   // link, so a node still connects while DNS is slower than the node timeout.
   std::multimap<std::string, std::string> late_addresses_;
