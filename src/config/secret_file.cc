@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/text.h"
+#include "config/config_command.h"
 #include "config/config_file.h"
 
 namespace cobnut {
@@ -87,6 +88,16 @@ Status check_secret_options(const Options& options) {
     return Error{"cluster-secret-file needs failover-peers or cluster-enabled"};
   const Result<Secrets> secrets = read_secret_file(path);
   return secrets.ok() ? Status(Ok{}) : Error{secrets.error()};
+}
+
+Status check_new_secret_options(const Options& before, const Options& after) {
+  const bool has_new_file = after.cluster_secret_file != before.cluster_secret_file;
+  if (!has_new_file && (before.cluster_require_secret || !after.cluster_require_secret))
+    return Ok{};
+  const Status checked = check_secret_options(after);
+  if (checked.ok()) return Ok{};
+  return config_set_failed(has_new_file ? "cluster-secret-file" : "cluster-require-secret",
+                           checked.error());
 }
 
 }  // namespace cobnut

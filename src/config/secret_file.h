@@ -27,5 +27,7 @@ Result<Secrets> read_secret_file(const std::string& path);
 // Checks the file, and whether the options about the secret fit the others.
 // REQUIRES: the working directory is `dir`.
 Status check_secret_options(const Options& options);
+// The same for CONFIG SET. It reads the file only if the change needs that.
+Status check_new_secret_options(const Options& before, const Options& after);
 
 }  // namespace cobnut

@@ -174,16 +174,6 @@ void move_other_ports(const Options& options, Services& services) {
   if (services.bus != nullptr) warn_of("cluster-port", services.bus->follow_bind(options));
 }
 
-Status check_new_secret_options(const Options& before, const Options& after) {
-  const bool has_new_file = after.cluster_secret_file != before.cluster_secret_file;
-  if (!has_new_file && (before.cluster_require_secret || !after.cluster_require_secret))
-    return Ok{};
-  const Status checked = check_secret_options(after);
-  if (checked.ok()) return Ok{};
-  return config_set_failed(has_new_file ? "cluster-secret-file" : "cluster-require-secret",
-                           checked.error());
-}
-
 // What CONFIG SET asks of the process (Server::apply).
 Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
                      Services& services, size_t threads) {

@@ -43,7 +43,8 @@ def change_secrets(server: Server, *secrets: str) -> None:
 
 def check_not_shown(servers: Iterable[Server]) -> None:
     for server in servers:
-        replies = [server.ask(*line.split()) for line in ("INFO everything", "SLOWLOG GET -1", "ACL LOG", "CONFIG GET *")]
+        questions = "INFO everything", "SLOWLOG GET -1", "ACL LOG", "CONFIG GET *"
+        replies = [server.ask(*line.split()) for line in questions]
         assert "secret-of-the-nodes" not in server.log() + repr(replies)
 
 
@@ -56,7 +57,8 @@ def check_message_crosses(sender: Server, receiver: Server) -> None:
     message = b"x" * 100_000
     with receiver.connect() as subscriber:
         subscriber.call("SUBSCRIBE", sender.name)
-        until("a message crosses the bus", lambda: sender.ask("PUBLISH", sender.name, message) == 0 and subscriber.has_input())
+        until("a message crosses the bus",
+              lambda: sender.ask("PUBLISH", sender.name, message) == 0 and subscriber.has_input())
         assert subscriber.read() == [b"message", sender.name.encode(), message]
 
 
@@ -135,12 +137,14 @@ def test_bad_secret_files(group: Group) -> None:
     """a bad file stops the start and fails CONFIG SET with its name, and a file that goes bad changes nothing"""
     member = group.prepare(timeout_ms=PATIENT_MS)[0]
     contents = {"is empty": b"\xef\xbb\xbf\r\n", "fewer than 16": b"tiny-secret\n", "not plain text": bytes(range(64)),
-                "more than two lines": f"{SECRET}\n".encode() * 3, "no comments": f"# as of this year\n{SECRET}".encode()}
+                "more than two lines": f"{SECRET}\n".encode() * 3,
+                "no comments": f"# as of this year\n{SECRET}".encode()}
     paths = {"No such file": os.path.join(group.folder, "missing"), "not a regular file": group.folder}
     for number, (problem, content) in enumerate(contents.items()):
         paths[problem] = os.path.join(group.folder, f"bad-{number}")
         pathlib.Path(paths[problem]).write_bytes(content)
-    for problem, more in (("No such file", []), ("is empty", []), ("fewer than 16", []), ("is empty", ["--check-config"])):
+    for problem, more in (("No such file", []), ("is empty", []), ("fewer than 16", []),
+                          ("is empty", ["--check-config"])):
         run = subprocess.run([*member.words(), "--cluster-secret-file", paths[problem], *more], capture_output=True,
                              text=True, check=False, timeout=WAIT_SECONDS)
         assert run.returncode == 1
@@ -158,7 +162,7 @@ def test_bad_secret_files(group: Group) -> None:
 
 
 def test_upgrade_to_a_secret(group: Group) -> None:
-    """under load, members of --old-binary get a secret with their upgrade, require it and rotate it; no write is lost"""
+    """under load, members of --old-binary get a secret with their upgrade, and rotate it; no write is lost"""
     if not group.old_binary:
         raise SkipTest("it needs --old-binary")
     members = group.prepare(flags=LONG_WAITS, password=PASSWORD, timeout_ms=PATIENT_MS)
@@ -232,6 +236,7 @@ def test_required_secret_in_a_cluster(group: Group) -> None:
     second.await_log("share no secret")
     assert newcomer.id not in second.table()
     change_secrets(newcomer, SECRET)
-    until("the newcomer joins", lambda: newcomer.ask("CLUSTER", "MEET", HOST, second.port) and newcomer.id in second.table())
+    until("the newcomer joins",
+          lambda: newcomer.ask("CLUSTER", "MEET", HOST, second.port) and newcomer.id in second.table())
     cluster.settle()
     cluster.finish()

@@ -91,7 +91,7 @@ def test_takeover_after_the_refusers_die(group: Group) -> None:
 
 
 def test_health_tries_new_logins(group: Group) -> None:
-    """a password that only ACL SETUSER has changed lowers the gauge while all links are open; the manual's steps mend it"""
+    """a password that only ACL SETUSER has changed lowers the gauge, and the manual's steps mend it"""
     members = group.form(password=PASSWORD, timeout_ms=PATIENT_MS)
     await_gauge(group, "1")
     for member in members:

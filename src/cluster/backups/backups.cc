@@ -1,5 +1,6 @@
 #include "cluster/backups/backups.h"
 
+#include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/backups/witnessing.h"
 
@@ -93,6 +94,7 @@ void Backups::advance(BusContext& bus, Election& election, const ManualFailover&
   bus.show(scaling_flag::kBacked, has_all_backups(bus));
   own_.tell(bus, leader_);
   report(bus);
+  tell_of_floor(bus);
   const int64_t pause_ms = bus.since(bus.copy.fast_ticks_since_ms) / kFastTicks;
   if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kFastTickMsMin));
 }
@@ -131,6 +133,19 @@ void Backups::take_own_messages(BusContext& bus) {
     messages.pop_front();
     take(bus, bus.myself().id, message);
   }
+}
+
+// In a cluster this is the default, so it is no warning there.
+void Backups::tell_of_floor(BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  if (copy.term == 0 || !copy.has_settled) return;
+  const CopyList& list = copy.roster->lists.back();
+  const bool lacks_floor = list.has_witnesses() && floor_of(bus, list) == 0;
+  if (std::exchange(lacks_floor_, lacks_floor) || !lacks_floor) return;
+  bus.note(
+      "This master goes on alone if its replicas are late, and one failure can then lose "
+      "acknowledged writes. See min-backup-count",
+      bus.rules.members_vote ? log::Level::kWarning : log::Level::kNotice);
 }
 
 void Backups::report(BusContext& bus) {

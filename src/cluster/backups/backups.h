@@ -31,6 +31,7 @@ class Backups {
  private:
   void follow_role(BusContext& bus);
   void take_own_messages(BusContext& bus);
+  void tell_of_floor(BusContext& bus);
   void report(BusContext& bus);
 
   OwnCopy own_;
@@ -38,6 +39,7 @@ class Backups {
   Campaign campaign_;
   bool was_master_ = true;
   BackupStats reported_;
+  bool lacks_floor_ = false;  // The log has said that this master may go on alone.
 };
 
 }  // namespace cobnut::cluster

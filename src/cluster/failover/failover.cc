@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
@@ -252,12 +251,6 @@ void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
     wait_began_ms_ = kForever;
     bus.warn(wait_);
   }
-  const bool goes_on_alone = status_.state == GroupView::State::kOk && bus.myself().is_master() &&
-                             floor_of(bus, bus.copy.roster->lists.back()) == 0;
-  if (std::exchange(goes_on_alone_, goes_on_alone) != goes_on_alone && goes_on_alone)
-    bus.warn(
-        "This master goes on alone if its replicas are late, and one failure can then lose "
-        "acknowledged writes. See min-backup-count");
   std::string differences;
   for (const Peer& peer : bus.failover.peers) {
     std::string names;

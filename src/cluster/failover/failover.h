@@ -56,7 +56,6 @@ class Failover {
   // -- These hold what the server log has said, or is about to say.
   std::string wait_, differences_;
   int64_t wait_began_ms_ = kForever;
-  bool goes_on_alone_ = false;
 };
 
 }  // namespace cobnut::cluster

@@ -166,11 +166,20 @@ std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
       "A slow command such as KEYS or SAVE is running, or the machine is short of CPU or memory."};
 }
 
+// Its in-sync replica set has one id, although the options want more copies.
+bool is_master_alone(const ServerStats::Cluster& node) {
+  return node.backups_missing > 0 && !node.roster.empty() &&
+         node.roster.find(',') == std::string::npos;
+}
+
 Diagnosis gravest_diagnosis(const Symptoms& symptoms) {
   if (const auto found = diagnose_process(symptoms)) return *found;
-  for (const auto level : {Diagnosis::Level::kBad, Diagnosis::Level::kWarning}) {
-    if (const auto found = diagnose_clients(symptoms, level)) return *found;
+  if (const auto found = diagnose_clients(symptoms, Diagnosis::Level::kBad)) return *found;
+  if (is_master_alone(symptoms.stats.cluster)) {
+    return {Diagnosis::Level::kBad, "This master acknowledges writes alone.",
+            "If it fails, they are lost. Bring a replica back, or set min-backup-count."};
   }
+  if (const auto found = diagnose_clients(symptoms, Diagnosis::Level::kWarning)) return *found;
   if (const MaybeCause risk = gravest_risk(symptoms))
     return {Diagnosis::Level::kWarning, risk->finding, risk->advice};
   return {.advice = memory_advice(symptoms)};

@@ -68,6 +68,15 @@ TEST_CASE("diagnosis: the states of a failover group") {
   CHECK(diagnosed().advice == "It waits for b:1.");
 }
 
+TEST_CASE("diagnosis: a master that acknowledges writes alone is bad") {
+  ServerStats stats;
+  stats.cluster.backups_missing = 1;
+  stats.cluster.roster = "a,b";
+  CHECK(diagnose({stats, SampleHistory()}).level != Diagnosis::Level::kBad);
+  stats.cluster.roster = "a";
+  CHECK(diagnose({stats, SampleHistory()}).level == Diagnosis::Level::kBad);
+}
+
 TEST_CASE("diagnosis: the states of the archive") {
   ServerStats stats{.archive = {.state = ArchiveState::kStandby, .interval_s = 10}};
   const auto diagnosed = [&] { return diagnose({stats, SampleHistory()}); };
