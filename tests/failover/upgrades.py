@@ -90,8 +90,10 @@ def kill_as_master(group: Group, member: Member, check_writes: Callable[[], None
     assert group.kill_master() is member
     set_node_timeout(group, BRISK_MS)
     group.master()
-    set_node_timeout(group, PATIENT_MS)
+    # A lease that has lapsed meanwhile returns after a quarter of the timeout, so that rises in two steps.
+    set_node_timeout(group, 10 * BRISK_MS)
     check_writes()
+    set_node_timeout(group, PATIENT_MS)
     member.start()
     group.await_whole()
 
