@@ -15,7 +15,7 @@ from tests.harness.marks import sanitized
 from tests.harness.name_server import Fault, NameServer
 
 from .planned import LONG_WAITS, hand_over
-from .upgrades import set_node_timeout
+from .upgrades import elect_briskly
 
 PORT, TLS_PORT = 6379, 6479
 FREE_HOSTS = ["127.0.2.1", "127.0.2.2"]
@@ -86,9 +86,7 @@ def await_service(group: Group) -> None:
 
 def lose_master(group: Group) -> None:
     group.kill_master()
-    set_node_timeout(group, BRISK_MS)
-    group.master()
-    set_node_timeout(group, PATIENT_MS)
+    elect_briskly(group)
     await_service(group)
 
 

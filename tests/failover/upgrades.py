@@ -84,16 +84,21 @@ def set_node_timeout(group: Group, timeout_ms: int) -> None:
     until(f"cluster-node-timeout is {timeout_ms}", is_set)
 
 
+def elect_briskly(group: Group) -> None:
+    """A lease that has lapsed meanwhile returns after a quarter of the timeout, so that rises again in two steps."""
+    set_node_timeout(group, BRISK_MS)
+    group.master()
+    set_node_timeout(group, 10 * BRISK_MS)
+    group.ask("GET", KEY + ":absent")
+    set_node_timeout(group, PATIENT_MS)
+
+
 def kill_as_master(group: Group, member: Member, check_writes: Callable[[], None]) -> None:
     """The others elect a master without it. The timeout is short only for that, so no other master is replaced."""
     make_master(group, member)
     assert group.kill_master() is member
-    set_node_timeout(group, BRISK_MS)
-    group.master()
-    # A lease that has lapsed meanwhile returns after a quarter of the timeout, so that rises in two steps.
-    set_node_timeout(group, 10 * BRISK_MS)
+    elect_briskly(group)
     check_writes()
-    set_node_timeout(group, PATIENT_MS)
     member.start()
     group.await_whole()
 
