@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from tests.harness import WAIT_SECONDS, until
 from tests.harness.certificates import Authority
-from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Group, Member
+from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.marks import sanitized
 from tests.harness.name_server import Fault, NameServer
 
