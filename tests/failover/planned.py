@@ -80,7 +80,8 @@ def counting(group: Group, prefix: str = "") -> Iterator[None]:
     for run in runs:
         run.result()
     values = group.ask("MGET", *(counter.key for counter in counters))
-    assert [int(value) for value in values] == [counter.replies for counter in counters]
+    for counter, value in zip(counters, values):
+        assert int(value) == counter.replies, f"port {counter.port}: {counter.replies} replies, but the count {value}"
 
 
 def collect_replies(port: int, request: list, stops: threading.Event) -> list:
