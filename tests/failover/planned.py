@@ -6,7 +6,7 @@ import functools
 import os
 import socket
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import HOST, WAIT_SECONDS, Client, resp, until
@@ -64,9 +64,9 @@ class Counter:
 
 
 @contextlib.contextmanager
-def counting(group: Group, prefix: str = "") -> Iterator[None]:
+def counting(group: Group, prefix: str = "", through: Sequence[Member] = ()) -> Iterator[None]:
     """During the block, two clients write through each member. Afterwards each has a reply for every increment."""
-    counters = [Counter(member, prefix + os.urandom(8).hex(), by_script) for member in group.members
+    counters = [Counter(member, prefix + os.urandom(8).hex(), by_script) for member in through or group.members
                 for by_script in (False, True)]
     with ThreadPoolExecutor(len(counters)) as pool:
         runs = [pool.submit(counter.run) for counter in counters]
@@ -137,6 +137,19 @@ def test_exact_counts(group: Group) -> None:
 def test_exact_counts_long(group: Group) -> None:
     """the same, twenty times"""
     change_under_load(group, rounds=20)
+
+
+@long
+def test_exact_counts_at_former_master(group: Group) -> None:
+    """the counts are exact if a forwarder stops while scripts wait at a master that has lost a lease before"""
+    group.form(flags=LONG_WAITS, timeout_ms=PATIENT_MS)
+    for _ in range(60):
+        hand_over(group)
+        forwarder = group.replicas()[0]
+        with counting(group, through=[forwarder] * 4):
+            forwarder.terminate()
+        forwarder.start()
+        group.await_whole()
 
 
 def test_exact_counts_one_tag(group: Group) -> None:

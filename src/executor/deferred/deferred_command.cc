@@ -196,6 +196,8 @@ void DeferredCommand::run(Server& server, Client& client, CommandLocks& shards) 
   // Nothing may run after CLIENT KILL has replied, or after a dismissal.
   if (alerts & (ClientInfo::kKilled | ClientInfo::kDismissed)) {
     outcome_ = Outcome::kUnknown;
+    // An older count would make the reply gate drop the replies of earlier commands.
+    lease_losses_ = server.cluster.lease_losses.load();
     return post();
   }
   if (alerts & ClientInfo::kRightsChanged) {  // while it waited for its shards (I35)
