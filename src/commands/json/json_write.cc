@@ -199,16 +199,16 @@ void JsonWrite::record_whole() {
 // ---- results
 
 json::Node JsonResults::add_integer(json::Integer number) {
-  char packed[json::kScalarRoom];
-  const Bytes kept = call_.keep(Bytes(packed, json::put_integer(packed, number)));
-  add(json::Node(kept.begin()));
+  char* const packed = call_.allocate(json::kScalarRoom);
+  json::put_integer(packed, number);
+  add(json::Node(packed));
   return last_;
 }
 
 json::Node JsonResults::add_double(double number) {
-  char packed[json::kScalarRoom];
-  const Bytes kept = call_.keep(Bytes(packed, json::put_double(packed, number)));
-  add(json::Node(kept.begin()));
+  char* const packed = call_.allocate(json::kScalarRoom);
+  json::put_double(packed, number);
+  add(json::Node(packed));
   return last_;
 }
 
