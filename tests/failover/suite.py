@@ -38,7 +38,8 @@ def find_scenarios() -> dict[str, Scenario]:
     return found
 
 
-SUITE = Suite(__doc__, named(scenarios.SCENARIOS) | find_scenarios(), jobs=3, options="--jobs 1", seconds=120)
+SUITE = Suite(__doc__, named(scenarios.SCENARIOS) | find_scenarios(), jobs=3, options="--jobs 1", seconds=120,
+              packages="check failover")
 
 
 def cases_of(case: Case, options: argparse.Namespace) -> list[Case]:

@@ -126,6 +126,12 @@ class Clients:
     def add(self, caller: Caller, commands: Sequence[str]) -> None:
         self.keep_calling(caller, lambda: self.request(caller, lambda number: self.choose(caller, commands, number)))
 
+    def add_way(self, caller: Caller) -> None:
+        """The caller has a way of its own, so `await_writes` waits for this very client too."""
+        with self.lock:
+            self.written[caller.way] = 0.0
+        self.add(caller, WRITES + READS)
+
     def keep_calling(self, caller: Caller, call: Callable[[], object]) -> None:
         def work() -> None:
             with contextlib.closing(caller):
@@ -188,7 +194,7 @@ class Clients:
 
     def await_writes(self) -> None:
         began = now()
-        until("the clients of master-port and of Sentinel can write", lambda: self.have_written(began))
+        until(f"clients can write through {', '.join(self.written)}", lambda: self.have_written(began))
 
     def check_threads(self) -> None:
         assert not self.surprises, self.surprises[0]
