@@ -216,6 +216,10 @@ def check_old_directory(group: Group, was_master: bool) -> None:
     shutil.copytree(member.folder, old := f"{member.folder}.old")
     member.start()
     make_master(group, member)
+    check_return(group, member, old)
+
+
+def check_return(group: Group, member: Member, old: str) -> None:
     group.order("SET", "key", "acknowledged")
     await_spare(group)
     member.empty()
@@ -234,3 +238,14 @@ def test_master_returns_as_old_replica(group: Group) -> None:
 def test_master_returns_from_old_term(group: Group) -> None:
     """the same with a directory from an earlier term as the master"""
     check_old_directory(group, was_master=True)
+
+
+def test_master_returns_from_own_term(group: Group) -> None:
+    """the same with a snapshot of its running term, although appendfsync always vouches for that log"""
+    group.form(flags=["--appendfsync", "always"], timeout_ms=TIMEOUT_MS)
+    member = await_spare(group)
+    group.order("SET", "key", "early")
+    member.pause()
+    shutil.copytree(member.folder, old := f"{member.folder}.old")
+    member.resume()
+    check_return(group, member, old)

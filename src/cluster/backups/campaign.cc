@@ -55,7 +55,8 @@ bool must_relay(const BusContext& bus) {
 bool lacks_leader(const BusContext& bus) {
   const Node& myself = bus.myself();
   if (myself.is_master())
-    return bus.copy.is_deposed() && !bus.copy.has_resigned && is_heard_by_most(bus);
+    return bus.copy.is_deposed() && !bus.copy.has_resigned && is_heard_by_most(bus) &&
+           !doubts_own_log(bus);
   if (bus.settings.replica_no_failover && !must_relay(bus)) return false;
   if (has_master_resigned(bus)) return true;
   const BackupMessage* const status = fresh_status(bus, myself.master->id);

@@ -48,6 +48,7 @@ BackupMessage own_status(const BusContext& bus) {
   status.has_resigned =
       copy.has_resigned || (copy.is_deposed() && status.fitness == Fitness::kCannotSave);
   status.is_relay = copy.is_relay();
+  if (doubts_own_log(bus)) status.data_version = {};
   status.is_heard = is_heard_by_most(bus) && !status.has_resigned;
   return status;
 }
@@ -165,7 +166,8 @@ void OwnCopy::tell(BusContext& bus, const Leader& leader) {
          .promise = promised_epoch_,
          .data_version = own_data_version(bus),
          .is_granted = true,
-         .loads = bus.is_loading && bus.settings.keeps(Safeguard::kLoadingIsNoCopy)});
+         .loads = (bus.is_loading && bus.settings.keeps(Safeguard::kLoadingIsNoCopy)) ||
+                  doubts_own_log(bus)});
   }
   send_status(bus, leader);
 }

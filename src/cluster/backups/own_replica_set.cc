@@ -40,6 +40,23 @@ DataVersion own_data_version(const BusContext& bus) {
   return DataVersion::of(std::min(copy.trust, Trust::kBeginning), version, 0);
 }
 
+// Such an election needs the replicas to be caught up, so it is safe with any log.
+bool doubts_own_log(const BusContext& bus) {
+  const CopyState& copy = bus.copy;
+  if (!bus.rules.members_vote || !bus.settings.keeps(Safeguard::kOldDirectory) || copy.term != 0 ||
+      !copy.is_deposed() || bus.since(copy.deposed_ms) >= bus.timeout_ms() ||
+      own_data_version(bus).offset != UINT64_MAX)
+    return false;
+  return std::ranges::all_of(copy.roster->lists, [&](const CopyList& list) {
+    const auto is_behind = [&](const NodeId& id) {
+      const BackupMessage* const status = fresh_status(bus, id);
+      return status != nullptr && !status->data_version.is_whole;
+    };
+    const auto behind = static_cast<size_t>(std::ranges::count_if(list.copies, is_behind));
+    return behind < list.backups();
+  });
+}
+
 Fitness own_fitness(const BusContext& bus) {
   return bus.can_save || !bus.rules.members_vote ? bus.replication.fitness : Fitness::kCannotSave;
 }

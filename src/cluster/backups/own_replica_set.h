@@ -11,6 +11,9 @@ namespace cobnut::cluster {
 // Returns true if this replica set has backups, or will have them as soon as it has slots.
 bool has_backup_option(const BusContext& bus);
 DataVersion own_data_version(const BusContext& bus);
+// Returns true if this master has just restarted, and lets its replicas elect without its data. Its
+// log may be an earlier copy from the same term, and nothing in that log would show it.
+bool doubts_own_log(const BusContext& bus);
 Fitness own_fitness(const BusContext& bus);
 // Returns true if replication has stopped for this node's promise, so that own_data_version() is
 // final (I29).

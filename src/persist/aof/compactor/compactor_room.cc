@@ -251,7 +251,8 @@ bool Compactor::is_over(const Setback& setback, const DiskReading& disk) const {
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms < setback.until_ms) return false;
   if (disk.is_low() != setback.was_low) return true;
-  if (disk.free >= setback.free + std::max(setback.free / 8, kGainBytesMin)) return true;
+  const uint64_t usable = setback.was_low ? setback.free : above(setback.free, disk.reserve());
+  if (disk.free >= setback.free + std::max(usable / 8, kGainBytesMin)) return true;
   const uint64_t step = std::min(setback.entry_bytes / 16, disk.reserve() / 8);
   if (entry_bytes(server_) + step < setback.entry_bytes) return true;
   // Somebody may have deleted a backup, which frees no space by itself.
