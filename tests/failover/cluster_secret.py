@@ -143,8 +143,9 @@ def test_bad_secret_files(group: Group) -> None:
     for number, (problem, content) in enumerate(contents.items()):
         paths[problem] = os.path.join(group.folder, f"bad-{number}")
         pathlib.Path(paths[problem]).write_bytes(content)
-    for problem, more in (("No such file", []), ("is empty", []), ("fewer than 16", []),
-                          ("is empty", ["--check-config"])):
+    starts: list[tuple[str, list[str]]] = [("No such file", []), ("is empty", []), ("fewer than 16", []),
+                                           ("is empty", ["--check-config"])]
+    for problem, more in starts:
         run = subprocess.run([*member.words(), "--cluster-secret-file", paths[problem], *more], capture_output=True,
                              text=True, check=False, timeout=WAIT_SECONDS)
         assert run.returncode == 1

@@ -172,7 +172,7 @@ class Member(Server):
 class Group(Fixture):
     """The members share `flags` and `password`. Change these before the first member is created."""
 
-    member_type = Member
+    member_type: type[Member] = Member
 
     def __init__(self, binary: str, folder: str, old_binary: str = "") -> None:
         super().__init__(binary, folder)
