@@ -31,6 +31,7 @@ struct CopyState {
   bool has_settled = false;  // A roster of this term has been settled (see Leader::is_settled).
   // This master has served nothing since this time, and must be elected again.
   int64_t deposed_ms = kNever;
+  int64_t unheard_ms = kNever;  // Since its start, it last lacked a majority at this time.
   // This master is deposed, and a witness knows a later master of its replica set.
   bool is_outdated = false;
   // This master is deposed, and leaves the election to the others (failover/giving_way.h).

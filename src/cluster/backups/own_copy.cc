@@ -155,6 +155,8 @@ void OwnCopy::follow_master(BusContext& bus) {
 
 void OwnCopy::tell(BusContext& bus, const Leader& leader) {
   if (!bus.is_loading) renew_gate(bus);
+  if (bus.copy.term == 0 && bus.copy.is_deposed() && !is_heard_by_most(bus))
+    bus.copy.unheard_ms = bus.now_ms;
   owes_answer_ &= promised_epoch_ == bus.copy.promise.epoch();
   if (owes_answer_ && (bus.is_loading || stands_still(bus))) {
     owes_answer_ = false;

@@ -44,7 +44,8 @@ DataVersion own_data_version(const BusContext& bus) {
 bool doubts_own_log(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   if (!bus.rules.members_vote || !bus.settings.keeps(Safeguard::kOldDirectory) || copy.term != 0 ||
-      !copy.is_deposed() || bus.since(copy.deposed_ms) >= bus.timeout_ms() ||
+      !copy.is_deposed() ||
+      bus.since(std::max(copy.deposed_ms, copy.unheard_ms)) >= bus.timeout_ms() ||
       own_data_version(bus).offset != UINT64_MAX)
     return false;
   return std::ranges::all_of(copy.roster->lists, [&](const CopyList& list) {

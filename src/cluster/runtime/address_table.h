@@ -33,7 +33,7 @@ class AddressTable {
  private:
   struct Host {
     bool is_name = false;
-    std::vector<std::string> ips;  // These are from the last look-up that has succeeded.
+    std::vector<std::string> ips;          // These are from the last look-up that has succeeded.
     int64_t looked_up_ms = INT64_MIN / 2;  // The last look-up began at this time.
     bool is_dialed = false;                // A link has asked for the addresses since then.
   };
