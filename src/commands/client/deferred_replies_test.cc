@@ -69,6 +69,7 @@ struct BackupOnlyLog final : AppendOnlyLog {
   void set_file_bytes(uint64_t) override {}
   bool is_whole() const override { return true; }
   std::string refusal(DiskUse) const override { return {}; }
+  uint64_t room_for_changes() const override { return UINT64_MAX; }
   void back_up(const std::string&, Done done) override { end_backup = std::move(done); }
   Status follow(const Options&, const Options&) override { return Ok{}; }
   Status settle() override { return Ok{}; }
