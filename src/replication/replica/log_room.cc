@@ -28,8 +28,8 @@ constexpr int64_t kAfterCompactionMs = 1000;
 constexpr uint64_t kFirstFileBytes = 256 << 10;
 // Beyond min-free-disk, a new AOF leaves at most twice its ballast free (disk_space.h).
 constexpr uint64_t kTwoBallastsBytes = 4 << 20;
-constexpr uint64_t kPartBytesMin = 256
-                                   << 10;  // The rest of the stream is parsed anew after each part.
+// The rest of the stream is parsed anew after each part.
+constexpr uint64_t kPartBytesMin = 256 << 10;
 
 // A file that a backup shares frees no space.
 uint64_t bytes_freed_by_deleting(const std::string& directory) {
@@ -56,8 +56,11 @@ bool LogRoom::is_log_large() const {
 // An AOF that cannot be written has its own limit (MasterLink::Home::is_log_full()).
 bool LogRoom::is_short() const {
   if (!aof_.on.load() || !aof_.write_ok.load()) return false;
-  return aof_.log->room_for_changes() < wanted_bytes_ ||
-         (is_log_large() && !aof_.log->refusal(DiskUse::kChange).empty());
+  const uint64_t room = aof_.log->room_for_changes();
+  if (room < wanted_bytes_) return true;
+  // A restart forgets the part that has waited, so any next part must fit.
+  const bool lacks_next_part = wanted_bytes_ == 0 && room < 2 * kPartBytesMin;
+  return is_log_large() && (lacks_next_part || !aof_.log->refusal(DiskUse::kChange).empty());
 }
 
 uint64_t LogRoom::room_for_new_log() const {
