@@ -69,7 +69,7 @@ TEST_CASE("CONFIG GET repeats a name as it was asked for") {
   TestServer server;
   CHECK_EQ(server.run("config get PORT maxclient"), "[\"PORT\", \"6379\"]");
   server.client.resp = 3;
-  CHECK_EQ(server.run("config get port po* databas?s"),
+  CHECK_EQ(server.run("config get port por* databas?s"),
            "{\"port\": \"6379\", \"databases\": \"16\"}");
 }
 
