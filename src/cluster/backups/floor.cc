@@ -12,7 +12,8 @@ NodeIds members_with_data(const BusContext& bus, const CopyList& list) {
   return members;
 }
 
-// By default a group keeps as many backups as it still has after the loss of one member.
+// By default a group keeps as many backups as it still has after the loss of a minority. It keeps
+// at least one, if that is left after the loss of one member.
 size_t floor_of(const BusContext& bus, const CopyList& list) {
   const BusSettings& settings = bus.settings;
   if (!settings.keeps(Safeguard::kFloor)) return 0;
@@ -20,7 +21,8 @@ size_t floor_of(const BusContext& bus, const CopyList& list) {
   int64_t replicas = backups, by_default = 0;
   if (bus.rules.roster_follows_members) {
     replicas = std::ssize(members_with_data(bus, list)) - 1;
-    by_default = replicas - 1;
+    const int64_t minority = (std::ssize(list.witnesses) - 1) / 2;
+    by_default = std::min(replicas - 1, std::max<int64_t>(replicas - minority, 1));
   }
   const int64_t chosen = settings.min_backup_count < 0 ? by_default : settings.min_backup_count;
   const int64_t wanted = std::max(chosen, settings.min_replicas_to_write);
