@@ -28,7 +28,7 @@ const Option kBackupRows[] = {
      .doc =
          "Synchronous replicas that a master keeps waiting for when they are late or gone; 0: it "
          "goes on alone; -1: 0 in a cluster, and in a failover group as many as remain after "
-         "the loss of one member."},
+         "the loss of a minority."},
     {.table = "backups",
      .name = "async-backup-count",
      .field = &Options::async_backup_count,
