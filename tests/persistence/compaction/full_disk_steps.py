@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import itertools
 import re
+from collections.abc import Callable
 
 from tests.harness import until
 from tests.harness.fixtures.log import LogFixture, LogNode
@@ -11,9 +12,9 @@ from tests.harness.marks import needs, unsanitized
 from tests.harness.needs import DIRECT_IO
 from tests.harness.small_disk import SmallDisk
 
-from .full_disks import (JOB_RESERVE, JOBS_PER_SCRIPT, MB, RESERVE, TWO_FIELDS, VALUE, as_string, await_writes,
-                         change_jobs, check_deleting_jobs, check_restart, on_small_disk, run_all, status, write,
-                         write_until_refused)
+from .full_disks import (JOB_RESERVE, JOBS_PER_SCRIPT, MB, RESERVE, TWO_FIELDS, VALUE, Request, as_string,
+                         await_writes, change_jobs, check_deleting_jobs, check_restart, on_small_disk, run_all, status,
+                         write, write_until_refused)
 from .steps import all_cold
 
 
@@ -67,6 +68,24 @@ def test_steps_free_cold_values(fixture: LogFixture) -> None:
     check_deleting_jobs(node, range(0, jobs, 3))
     node.kill()
     assert log_format(node) == 8, "no step was needed"
+
+
+def check_grown_side_by_side(fixture: LogFixture, values: int, grow: Callable[[str, int], Request]) -> None:
+    node, _ = with_own_files(fixture, 40 * MB, "--min-free-disk", 2 * RESERVE)
+    write_until_refused(node, lambda number: grow(f"value:{number % values}", number))
+    run_all(node, [("DEL", f"value:{number}") for number in range(values) if number % 3 != 0])
+    await_writes(node)
+    check_restart(node)
+
+
+def test_hashes_grown_side_by_side(fixture: LogFixture) -> None:
+    """hashes have grown in turns until the disk was full, and deleting two in three brings writes back"""
+    check_grown_side_by_side(fixture, 42, lambda key, number: ("HSET", key, number, VALUE))
+
+
+def test_lists_grown_side_by_side(fixture: LogFixture) -> None:
+    """the same for many short lists"""
+    check_grown_side_by_side(fixture, 300, lambda key, _: ("RPUSH", key, VALUE))
 
 
 def test_small_files_keep_the_format(fixture: LogFixture) -> None:

@@ -244,16 +244,52 @@ def with_garbage_at_reserve(fixture: LogFixture) -> LogNode:
     return node
 
 
-def test_garbage_yields_to_full_sync(fixture: LogFixture) -> None:
-    """a master whose snapshot lacks room frees the garbage of its AOF, and then gives a full sync"""
-    master = with_garbage_at_reserve(fixture)
+def check_full_sync(fixture: LogFixture, master: LogNode) -> None:
     replica = fixture.unlogged("--replicaof", f"{HOST} {master.port}")
     until("the replica has synced", replica.is_linked)
     assert digest(replica) == digest(master)
 
 
+def test_garbage_yields_to_full_sync(fixture: LogFixture) -> None:
+    """a master whose snapshot lacks room gives a full sync, and frees the garbage of its AOF"""
+    master = with_garbage_at_reserve(fixture)
+    before = int(master.info("persistence")["aof_current_size"])
+    check_full_sync(fixture, master)
+    until("the AOF has shrunk", lambda: int(master.info("persistence")["aof_current_size"]) < before / 2)
+
+
+def test_full_sync_of_trimmed_queue(fixture: LogFixture) -> None:
+    """it also gives one if its garbage belongs to one list, whose rest does not fit above the reserve"""
+    master, disk = on_small_disk(fixture, 24 * MB, "--rdbcompression", "no")
+    while disk.free() > RESERVE + MB // 2:
+        write(master, as_element, BATCH * len(VALUE))
+    master.order("LTRIM", "queue", 0, master.ask("LLEN", "queue") // 4)
+    check_full_sync(fixture, master)
+
+
+def test_full_sync_without_a_free_byte(fixture: LogFixture) -> None:
+    """so does a master without an AOF whose disk is full"""
+    master, disk = on_small_disk(fixture, 24 * MB, "--rdbcompression", "no")
+    master.order("CONFIG", "SET", "appendonly", "no")
+    write(master, as_string, 2 * MB)
+    disk.fill()
+    check_full_sync(fixture, master)
+
+
+def test_retry_follows_room_above_reserve(fixture: LogFixture) -> None:
+    """a first rewrite that has lacked room is repeated when a little space comes beside a large reserve"""
+    node, disk = on_small_disk(fixture, 100 * MB, "--min-free-disk", 64 * MB)
+    node.order("CONFIG", "SET", "appendonly", "no")
+    write(node, as_string, 2 * MB)
+    disk.fill(64 * MB + 2 * MB + MB // 4)  # The ballast takes 2 MB of this.
+    node.order("CONFIG", "SET", "appendonly", "yes")
+    until("the rewrite has failed", lambda: status(node) == "err")
+    os.truncate(disk.filler, disk.filler.stat().st_size - 6 * MB)
+    until("the rewrite succeeds before the retry of each minute", lambda: status(node) == "ok", seconds=45)
+
+
 def test_garbage_yields_to_save(fixture: LogFixture) -> None:
-    """the same for SAVE"""
+    """a save succeeds when the garbage of the AOF has made room for it"""
     node = with_garbage_at_reserve(fixture)
     until("a save succeeds", lambda: node.ask("SAVE") == b"OK")
     check_restart(node)

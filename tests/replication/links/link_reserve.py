@@ -4,7 +4,7 @@ import os
 from tests.harness import HOST, until
 from tests.harness.preload import DISK_SMALL, disk_switch
 from tests.harness.resp import is_error
-from tests.harness.values import digest, send, write
+from tests.harness.values import digest, write
 
 from .fixture import LinkFixture, Linked
 
@@ -19,19 +19,13 @@ def on_small_disk(fixture: LinkFixture, name: str, *flags: str) -> Linked:
                          environment=disk.environment)
 
 
-def await_failure(node: Linked, text: str, replica: Linked) -> None:
-    until("the sync has failed or ended", lambda: text in node.log() or replica.is_linked())
-    assert not replica.is_linked() and RESERVE in node.log() and "are refused" not in node.log()
-
-
 def test_reserve_of_master(fixture: LinkFixture) -> None:
-    """A snapshot that does not fit refuses no write, and the pauses between its attempts grow."""
+    """A snapshot that does not fit refuses no write, and its next attempt uses memory."""
     master, replica = on_small_disk(fixture, "master"), fixture.start("replica")
     write(master, VALUES)
     replica.order("REPLICAOF", HOST, master.port)
-    await_failure(master, "the next full sync waits seconds=2", replica)
-    send(master, [("DEL", *list(VALUES)[30:])])
     replica.await_link()
+    assert RESERVE in master.log() and "are refused" not in master.log()
     assert digest(replica) == digest(master)
 
 
@@ -41,7 +35,8 @@ def test_reserve_of_replica(fixture: LinkFixture) -> None:
     write(master, VALUES)
     replica.order("SET", "old", 1)
     replica.order("REPLICAOF", HOST, master.port)
-    await_failure(replica, RESERVE, replica)
+    until("the sync has failed or ended", lambda: RESERVE in replica.log() or replica.is_linked())
+    assert not replica.is_linked() and "are refused" not in replica.log()
     assert replica.ask("KEYS", "*") == [b"old"]
 
 

@@ -218,6 +218,7 @@ class Compactor {
   bool is_disk_low_ = false;        // when the compaction began
   uint64_t kept_free_ = 0;          // bytes that it leaves if it uses the reserve
   uint64_t needed_ = 0;             // the least room that lets it get on, in bytes
+  uint64_t logged_needed_ = 0;      // the same, as the server log has last shown it
   uint64_t began_entry_bytes_ = 0;  // entry_bytes() when its last walk was about to begin
 
   // any thread

@@ -214,7 +214,10 @@ void Compactor::note_shortage(bool was_asked) {
   shortages_.fetch_add(1);
   // Only a full compaction can give the log the keys of these maps.
   if (!server_.maps.table()->refilled().empty()) trusted_incarnation_.store(kNoIncarnation);
-  if (const std::optional<Setback> last = setback(); last && last->has_failed && !was_asked) return;
+  const std::optional<Setback> last = setback();
+  const bool is_news = needed_ > 2 * logged_needed_ || needed_ < logged_needed_ * 3 / 4;
+  if (last && last->has_failed && !was_asked && !is_news) return;
+  logged_needed_ = needed_;
   const DiskReading disk = writer_.read_disk();
   log::warning("aof",
                "the compaction is given up, since the disk lacks room for it; delete keys, add "
@@ -286,13 +289,18 @@ bool Compactor::is_due_for_snapshot() {
   return true;
 }
 
-// Whether the log has garbage, and will soon leave no room to copy its live data.
+// Whether the log needs a compaction, and will soon leave no room to copy its live data. It needs
+// one for its garbage, or for its growth: values that have grown side by side can later be copied
+// only all at once.
 bool Compactor::is_last_chance() const {
   const DiskReading disk = writer_.last_disk_reading();
   const uint64_t bytes = server_.aof.bytes.load(), spare = above(disk.free, disk.reserve());
   if (spare >= bytes * 3 / 2) return false;
   const uint64_t living = estimate_living();
-  return spare < living * 3 / 2 && above(bytes, living) >= std::max(living / 4, kGainBytesMin);
+  if (spare >= living * 3 / 2) return false;
+  const uint64_t worth = std::max(living / 4, kGainBytesMin);
+  const bool has_grown = above(bytes, server_.aof.base_bytes.load()) >= worth;
+  return above(bytes, living) >= worth || (has_grown && spare >= room_needed_for(bytes));
 }
 
 }  // namespace cobnut::aof
