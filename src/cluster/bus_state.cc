@@ -220,7 +220,7 @@ void BusState::Parts::take(const input::Received& received) {
   const LinkId link = received.link;
   if (!bus.links.contains(link)) return;
   if (received.message == nullptr) {
-    if (Node* node = bus.links.at(link).node) node->heard_ms = bus.now_ms;
+    if (Node* node = bus.links.at(link).node) hear(bus, *node, link);
     return;
   }
   const BusMessage& message = *received.message;
@@ -234,6 +234,7 @@ void BusState::Parts::take(const input::Received& received) {
   if (message.type == MessageType::kModule && is_peer_message(message.data)) return;
   if (bus.failover.identity.is_hidden()) return close_link(bus, link);
   if (Node* sender = identify_sender(bus, link, message)) {
+    hear(bus, *sender, link);
     take_header(*sender, message);
     take_body(*sender, link, message);
   }
@@ -245,7 +246,6 @@ void BusState::Parts::take(const input::Received& received) {
 }
 
 void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
-  sender.heard_ms = bus.now_ms;
   const bool denies_term =
       sender.has_slots() && (!message.master.empty() || message.config_epoch < sender.config_epoch);
   sender.denies_term_ms = denies_term ? std::min(sender.denies_term_ms, bus.now_ms) : kForever;

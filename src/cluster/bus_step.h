@@ -30,6 +30,12 @@ namespace cobnut::cluster {
 using LinkId = uint64_t;  // identifies a connection between nodes; never 0, and never reused
 constexpr int64_t kForever = INT64_MAX;
 
+// Holds the times since which two ports of a member have not answered. kForever means that the port
+// answers.
+struct SilentPorts {
+  int64_t port_ms = kForever, master_port_ms = kForever;
+};
+
 // The options of a member of a failover group.
 struct FailoverSettings {
   std::vector<Seed> peers;  // failover-peers, which is empty in a cluster
@@ -117,6 +123,8 @@ struct Tick {
   // So many replicas get a full sync from this master, or have sent something in the last
   // kReplicaSilenceMs.
   size_t replicas_heard = 0;
+  std::map<std::string, SilentPorts> silent_ports;  // by node id
+  bool save_would_fail = false;                     // A probe of the disk of nodes.conf says so.
 };
 // Reports that a connection that Actions::connects asked for is now open.
 struct Connected {

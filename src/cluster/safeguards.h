@@ -49,6 +49,9 @@ enum class Safeguard : uint8_t {
   kRelay,            // a copy that may not lead passes its data on
   kFormerMaster,     // a master that answers as a replica counts as missing
   kOldDirectory,     // a master that has forgotten its own term is not caught up
+  kMasterCalls,      // a master that answers but never calls counts as missing
+  kPortProbes,       // the members report the ports for clients that they cannot reach
+  kKeepsRoster,      // a master whose port seems blocked drops no replica
 };
 
 }  // namespace cobnut::cluster

@@ -51,6 +51,8 @@ const char* status_of(Readiness readiness) {
       return "indexing";
     case Readiness::kNoMajority:
       return "no-majority";
+    case Readiness::kBlockedPort:
+      return "blocked-port";
     case Readiness::kVoteOnly:
       return "vote-only";
     case Readiness::kReady:
@@ -92,6 +94,7 @@ Readiness readiness_of(const Server& server) {
   const FailoverGroup* const group = server.cluster.group;
   if (group != nullptr && group->view()->state == GroupView::State::kNoMajority)
     return Readiness::kNoMajority;
+  if (group != nullptr && group->view()->has_blocked_port) return Readiness::kBlockedPort;
   if (awaits_first_sync(server, stats)) return Readiness::kSyncing;
   return server.cluster.has_bus() ? readiness_in_cluster(server.cluster.readiness.load())
                                   : Readiness::kReady;

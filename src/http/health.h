@@ -39,9 +39,10 @@ enum class Readiness : uint8_t {
   kStranded,
   kLeft,
   kStopping,
-  kIndexing,    // only for the strict probe: searches still wait for a backfill
-  kNoMajority,  // a member of a failover group that is cut off
-  kVoteOnly,    // only for the probe for reads: a member that holds no keys
+  kIndexing,     // only for the strict probe: searches still wait for a backfill
+  kNoMajority,   // a member of a failover group that is cut off
+  kBlockedPort,  // see GroupView::has_blocked_port
+  kVoteOnly,     // only for the probe for reads: a member that holds no keys
 };
 
 // A full disk, a slow script and a cluster that is down leave the server ready: it still answers

@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -50,10 +51,19 @@ bool bind_to(int socket, const std::string& from, int family) {
   return false;
 }
 
+// The socket then delays the last packet of its handshake, and ends with a reset.
+void prepare_knock(int socket) {
+  const int off = 0;
+  const linger at_once = {.l_onoff = 1, .l_linger = 0};
+  setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof off);
+  setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+}
+
 // A socket that has begun to connect, or -1 with errno.
-int connecting_socket(const addrinfo& to, const std::string& from) {
+int connecting_socket(const addrinfo& to, const std::string& from, bool only_knocks = false) {
   const int fd = socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -1;
+  if (only_knocks) prepare_knock(fd);
   errno = EMFILE;  // if it does not fit
   if (fits_descriptor_budget(fd) && bind_to(fd, from, to.ai_family) &&
       (connect(fd, to.ai_addr, to.ai_addrlen) == 0 || errno == EINPROGRESS))
@@ -161,6 +171,16 @@ Result<std::vector<std::string>> addresses_of(const std::string& host) {
       texts.emplace_back(text);
   }
   return texts;
+}
+
+Knock::Knock(const ConnectOptions& to) {
+  auto addresses = look_up(to.host, std::to_string(to.port), AI_NUMERICHOST);
+  if (addresses.ok()) socket_.reset(connecting_socket(**addresses, to.from, true));
+}
+
+bool Knock::is_answered() const {
+  pollfd polled = {.fd = socket_.get(), .events = POLLOUT};
+  return poll(&polled, 1, 0) == 1 && polled.revents == POLLOUT;
 }
 
 }  // namespace cobnut

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "base/result.h"
 
 namespace cobnut {
@@ -33,5 +34,17 @@ Result<int> begin_connecting(const ConnectOptions& to);
 bool is_address(const std::string& host);  // false: it is a name
 // The addresses of a name, as text. This may take long.
 Result<std::vector<std::string>> addresses_of(const std::string& host);
+
+// Finds out whether a port listens. The kernel there answers the first packet, and gets a reset in
+// place of the last one. So its process sees no connection, if the Knock ends within 200 ms of that
+// answer.
+class Knock {
+ public:
+  explicit Knock(const ConnectOptions& to);  // REQUIRES: the host is an address
+  bool is_answered() const;                  // It does not wait.
+
+ private:
+  Descriptor socket_;
+};
 
 }  // namespace cobnut

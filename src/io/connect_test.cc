@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <doctest/doctest.h>
+#include <sched.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -31,6 +32,15 @@ class IdleListener {
   int socket_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   int64_t port_ = 0;
 };
+
+TEST_CASE("connect: a knock is answered only by a listener, and takes no place in its queue") {
+  const IdleListener listener("127.0.0.2");
+  for (int i = 0; i < 3; i++) {
+    const Knock knock({.host = "127.0.0.2", .port = listener.port()});
+    while (!knock.is_answered()) sched_yield();
+  }
+  CHECK(!Knock({.host = "127.0.0.3", .port = listener.port()}).is_answered());
+}
 
 TEST_CASE("connect: an address that drops packets does not use up the time of the next one") {
   const IdleListener full("127.0.0.2"), free("127.0.0.3", full.port());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "server_state/failover_group.h"
 #include "server_state/server.h"
 
@@ -19,6 +20,32 @@ bool has_sentinel_port(const GroupView& view) {
   return std::ranges::any_of(view.peers,
                              [](const PeerView& peer) { return peer.sentinel_port != 0; });
 }
+
+class Dismissals {
+ public:
+  bool is_due(const GroupView& before, const GroupView& after) {
+    const bool is_replaced = was_master_ && after.master && !after.is_master();
+    if (after.master) was_master_ = after.is_master();
+    if (!after.is_cut_off()) return is_replaced;
+    const int64_t now_ms = monotonic_clock_ms();
+    if (!before.is_cut_off()) {
+      pause_ms_ = kFirstPauseMs;
+    } else if (was_master_ && has_sentinel_port(after) && pause_ms_ <= kLastPauseMs &&
+               now_ms - dismissed_ms_ >= pause_ms_) {
+      pause_ms_ *= 2;
+    } else {
+      return false;
+    }
+    dismissed_ms_ = now_ms;
+    return true;
+  }
+
+ private:
+  static constexpr int64_t kFirstPauseMs = 1000, kLastPauseMs = 8000;
+
+  bool was_master_ = false;
+  int64_t dismissed_ms_ = 0, pause_ms_ = 0;
+};
 
 }  // namespace
 
@@ -39,10 +66,8 @@ void dismiss_clients_of_replica(Server& server) {
 void dismiss_clients_by_views(Server& server) {
   if (server.cluster.group == nullptr) return;
   server.cluster.group->watch(
-      [&server, was_master = false](const auto& before, const auto& after) mutable {
-        const bool is_replaced = was_master && after->master && !after->is_master();
-        if (after->master) was_master = after->is_master();
-        if (is_replaced || (after->is_cut_off() && !before->is_cut_off())) dismiss_clients(server);
+      [&server, dismissals = Dismissals()](const auto& before, const auto& after) mutable {
+        if (dismissals.is_due(*before, *after)) dismiss_clients(server);
       });
 }
 

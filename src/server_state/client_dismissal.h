@@ -1,7 +1,9 @@
 // When a member of a failover group dismisses its clients:
 //
 //   - A view names another master in its place.
-//   - It has lost its majority, or was removed.
+//   - It has lost its majority, or was removed. If it was the master of a group with a
+//     sentinel-port, it does so again 1, 3, 7 and 15 seconds later. The other members name it until
+//     they have elected a successor, so a client may have returned.
 //   - The bus makes it a replica. A client may have seen the role `master` until then, even if no
 //     view has named this member since its start.
 //   - It is promoted or gets another master, in a group that has a sentinel-port. Sentinel closes

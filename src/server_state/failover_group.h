@@ -67,8 +67,11 @@ struct GroupView {
   uint64_t epoch = 0;  // the epoch in which the newest known master was elected
 
   size_t members = 0, majority = 0;  // by the newest list of members
-  bool can_lose_one = false;     // Any one server may fail now, and the group keeps every write.
-  std::string risk;              // Otherwise this sentence says why not.
+  bool can_lose_one = false;  // Any one server may fail now, and the group keeps every write.
+  std::string risk;           // Otherwise this sentence says why not.
+  // Most members cannot reach a port of this replica, or it cannot reach the master's master-port.
+  // It is not ready then, although it counts as a copy.
+  bool has_blocked_port = false;
   bool is_failing_over = false;  // A planned change of the master is under way at this member.
   std::string waits_for;  // A sentence for the operator that says why there is no master, or empty.
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from tests.harness import WAIT_SECONDS, Client, until
 from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member
@@ -24,23 +24,28 @@ def form_with_disks(group: Group, timeout_ms: int) -> dict[Member, Disk]:
 
 
 @contextlib.contextmanager
-def hanging_write(disk: Disk, writer: Client) -> Iterator[None]:
-    """During the block the disk hangs in a write to the AOF, and the writer's SET has no reply."""
-    def hangs_in_aof() -> bool:
+def hanging_call(disk: Disk, name: str, file: str, cause: Callable[[], object]) -> Iterator[None]:
+    """During the block the disk hangs in this system call, on a file whose name contains `file`."""
+    def hangs_there() -> bool:
         if not (call := disk.standing_call()):
             return False
-        if call[0] == "pwrite" and ".log" in call[1]:
+        if call[0] == name and file in call[1]:
             return True
         disk.set_state(Disk.NEXT_STOPS)
         return False
 
     disk.set_state(Disk.NEXT_STOPS)
     try:
-        writer.send_requests([["SET", "key", "late"]])
-        until("a write to the AOF hangs", hangs_in_aof)
+        cause()
+        until(f"{name} of {file} hangs", hangs_there)
         yield
     finally:
         disk.set_state(Disk.FREE)
+
+
+def hanging_write(disk: Disk, writer: Client) -> contextlib.AbstractContextManager[None]:
+    """During the block the disk hangs in a write to the AOF, and the writer's SET has no reply."""
+    return hanging_call(disk, "pwrite", ".log", lambda: writer.send_requests([["SET", "key", "late"]]))
 
 
 def await_value(group: Group, value: bytes) -> None:

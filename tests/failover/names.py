@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from tests.harness import WAIT_SECONDS, until
 from tests.harness.certificates import Authority
-from tests.harness.failover_group import PATIENT_MS, Group, Member
+from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Group, Member
 from tests.harness.marks import sanitized
 from tests.harness.name_server import Fault, NameServer
 
@@ -187,6 +187,28 @@ def test_dns_fails(group: Group) -> None:
         hand_over(group)
         await_service(group)
     lose_master(group)
+
+
+def test_master_restarts_without_dns(group: Group) -> None:
+    """a master that restarts while DNS fails can only answer, so the others replace it"""
+    dns = prepare(group)
+    master = start(group)
+    break_dns(group, dns, Fault.SERVFAIL)
+    master.kill()
+    master.start()
+    others = [member for member in group.members if member is not master]
+    for member in others:
+        member.configure("cluster-node-timeout", BRISK_MS)
+    until("the others take a write", lambda: group.master(others).ask("SET", "key", "value") == b"OK")
+
+
+def test_handover_by_address(group: Group) -> None:
+    """FAILOVER TO takes the address of a member that is listed by its name"""
+    prepare(group)
+    master = start(group)
+    successor = group.replicas()[-1]
+    group.order_failover(master, "TO", successor.host, successor.port)
+    assert group.master([successor]) is successor
 
 
 def server_name_at(listener: socket.socket, authority: Authority) -> str | None:

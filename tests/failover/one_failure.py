@@ -2,16 +2,17 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import shutil
 
 from tests.harness import WAIT_SECONDS, resp, until
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.marks import sanitized
-from tests.harness.preload import WRITES_FAIL
+from tests.harness.preload import SYNCS_FAIL, WRITES_FAIL
 from tests.harness.small_disk import SmallDisk
 
-from .disks import form_with_disks, hanging_write
+from .disks import form_with_disks, hanging_call, hanging_write
 
 TIMEOUT_MS = 2000
 ENDLESS_SCRIPT = "redis.call('SET', 'key', 'unfinished') while true do end"
@@ -127,6 +128,19 @@ def test_hung_disk_gives_way(group: Group) -> None:
 
 
 @sanitized
+def test_hung_save_is_not_ready(group: Group) -> None:
+    """a member whose disk hangs in a save of nodes.conf is not ready, and returns with its disk"""
+    disks = form_with_disks(group, TIMEOUT_MS)
+    master, replica = await_spare(group), group.replicas()[0]
+    changes_file = functools.partial(replica.order, "CONFIG", "SET", "replica-priority", 0)
+    with hanging_call(disks[replica], "rename", "nodes.conf", changes_file):
+        await_risk(replica, "hangs in a save")
+        assert replica.glance()["failover_ready"] == "0"
+        assert judge(group, replica, b"acknowledged") is master
+    await_spare(group)
+
+
+@sanitized
 def test_endless_script_gives_way(group: Group) -> None:
     """with failover-on-busy, a master that a script holds is replaced, and the script's write is gone"""
     group.form(timeout_ms=PATIENT_MS)
@@ -178,6 +192,27 @@ def test_full_replica_is_a_risk(group: Group) -> None:
         member.log().partition("has failed")[2] for member in group.present()))
     disk.filler.unlink()
     judge(group, master, b"acknowledged")
+
+
+@sanitized
+def test_failed_disk_is_found(group: Group) -> None:
+    """an idle replica without an AOF finds out that it could not save its vote"""
+    group.flags += ["--appendonly", "no"]
+    disks = form_with_disks(group, PATIENT_MS)
+    master, replica = await_spare(group), group.replicas()[0]
+    with disks[replica].switch.at(SYNCS_FAIL):
+        await_risk(master, f"{replica.address} cannot save")
+    await_spare(group)
+
+
+def test_lost_directory_is_found(group: Group) -> None:
+    """the same if its directory is gone"""
+    group.form(flags=["--appendonly", "no"], timeout_ms=PATIENT_MS)
+    master, replica = await_spare(group), group.replicas()[0]
+    os.rename(replica.folder, moved := f"{replica.folder}.moved")
+    await_risk(master, f"{replica.address} cannot save")
+    os.rename(moved, replica.folder)
+    await_spare(group)
 
 
 def test_no_successor_is_a_risk(group: Group) -> None:

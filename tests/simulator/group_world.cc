@@ -128,6 +128,11 @@ void GroupWorld::tend_machines() {
   for (size_t i = 0; i < size(); i++) {
     Machine& machine = (*this)[i];
     Fate& fate = fates_[i];
+    if (now_ms() >= machine.blocked_until_ms) {
+      machine.blocked_until_ms = kForever;
+      machine.cannot_dial = machine.cannot_be_dialed = false;
+      machine.silent_ports = {};
+    }
     if (now_ms() >= fate.starts_ms) {
       fate.starts_ms = kForever;
       say(i, "Starts");
@@ -161,7 +166,8 @@ void GroupWorld::set_peers(size_t machine) {
 }
 
 bool GroupWorld::is_ready(size_t machine) {
-  return (*this)[machine].process.readiness == NodeReadiness::kReady;
+  const Machine::Process& process = (*this)[machine].process;
+  return process.readiness == NodeReadiness::kReady && !process.group->has_blocked_port;
 }
 
 // Exactly the listed servers are members, all are ready, and all name the same master.

@@ -87,6 +87,7 @@ class GroupWorld : private Network {
   void cut_between(size_t one, size_t other, int64_t ms, Port port);
   void partition(const std::vector<size_t>& side, int64_t ms);
   void impair(size_t victim);
+  void block(size_t victim);
   void strike(size_t victim);
 
   // -- group_world_episodes.cc

@@ -158,9 +158,23 @@ void GroupWorld::impair(size_t victim) {
   at(end_ms, victim, [&process] { process.fitness = Fitness::kFit; });
 }
 
+// A firewall or DNS fails in one direction.
+void GroupWorld::block(size_t victim) {
+  Machine& machine = (*this)[victim];
+  const int64_t kind = random_below(3);
+  say(victim, "Block " + std::to_string(kind));
+  if (kind == 0) {
+    machine.silent_ports.master_port_ms = now_ms();
+  } else {
+    (kind == 1 ? machine.cannot_dial : machine.cannot_be_dialed) = true;
+    break_links(victim);
+  }
+  machine.blocked_until_ms = now_ms() + fault_ms();
+}
+
 void GroupWorld::strike(size_t victim) {
   if (!is_running(victim)) return;
-  switch (random_below(14)) {
+  switch (random_below(15)) {
     case 0:
     case 1:
     case 2:
@@ -190,6 +204,8 @@ void GroupWorld::strike(size_t victim) {
     case 11:
     case 12:
       return impair(victim);
+    case 13:
+      return block(victim);
     default: {
       const std::string answer =
           administer(victim, admin_request::HandOver{.is_called_off = chance(5)});

@@ -9,6 +9,7 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kDefaultTimeoutMs = 3000, kSlackMs = 1000;
+constexpr int64_t kKnockMs = 200;        // The first probe of a port comes so much after a fault.
 constexpr int64_t kForGoodMs = 600'000;  // The run ends before.
 
 }  // namespace
@@ -72,7 +73,7 @@ int64_t GroupWorld::fail_for_good(size_t victim) {
   const auto cut_off = [&](Port port) {
     for (const size_t member : listed_) cut_between(victim, member, kForGoodMs, port);
   };
-  const int64_t kind = random_below(8);
+  const int64_t kind = random_below(11);
   say(victim, "Failure " + std::to_string(kind));
   switch (kind) {
     case 0:
@@ -85,8 +86,18 @@ int64_t GroupWorld::fail_for_good(size_t victim) {
       cut_off(Port::kBoth);
       break;
     case 3:
-      // Only replicas use the port for clients, so a member that only votes cannot miss it.
-      cut_off(replicas_with_data().size() > listed_.size() / 2 ? Port::kClients : Port::kBoth);
+      cut_off(Port::kClients);
+      // Behind a proxy, only the silence of most replicas shows the fault.
+      if (replicas_with_data().size() <= listed_.size() / 2 || chance(2))
+        machine.silent_ports.port_ms = now_ms() + random_below(kKnockMs);
+      break;
+    case 8:
+      machine.silent_ports.master_port_ms = now_ms() + random_below(kKnockMs);
+      break;
+    case 9:
+    case 10:
+      (kind == 9 || victim == master() ? machine.cannot_dial : machine.cannot_be_dialed) = true;
+      break_links(victim);
       break;
     case 4:
     case 5:
@@ -112,9 +123,14 @@ int64_t GroupWorld::fail_for_good(size_t victim) {
 void GroupWorld::judge_recovery(size_t victim, int64_t noticed_after_ms) {
   const int64_t end_ms = now_ms() + noticed_after_ms + kSlackMs;
   const auto leads_to_master = [&](size_t member) {
-    const GroupView& group = *(*this)[member].process.group;
-    return member == victim || !is_ready(member) ||
-           (group.master && group.master_peer()->id == (*this)[*master()].id);
+    const GroupView* const group = (*this)[member].process.group.get();
+    const Machine& machine = (*this)[member];
+    const bool has_blocked_port =
+        std::min(machine.silent_ports.port_ms, machine.silent_ports.master_port_ms) != kForever;
+    if (has_blocked_port && !machine.settings.failover.only_votes) return !is_ready(member);
+    return (member == victim && !machine.cannot_dial && !machine.cannot_be_dialed) ||
+           !is_ready(member) ||
+           (group->master && group->master_peer()->id == (*this)[*master()].id);
   };
   const auto has_recovered = [&] {
     return master().value_or(victim) != victim && std::ranges::all_of(listed_, leads_to_master);

@@ -105,6 +105,9 @@ TEST_CASE("failover group: the judge finds each weakened rule" * doctest::skip(!
       {&GroupWorld::survive_one_failure, kFloor, kOutage},
       {&GroupWorld::survive_one_failure, kGivingWay, kOutage},
       {&GroupWorld::survive_one_failure, kRelay, kOutage},
+      {&GroupWorld::survive_one_failure, kMasterCalls, kOutage},
+      {&GroupWorld::survive_one_failure, kPortProbes, kOutage},
+      {&GroupWorld::survive_one_failure, kKeepsRoster, kOutage},
       {&GroupWorld::let_fault_follow_role, kBackOff, "in circles"},
       {&GroupWorld::return_with_old_directory, kFormerMaster, kOutage},
       {&GroupWorld::return_with_old_directory, kOldDirectory, "acknowledged write"}};

@@ -359,7 +359,14 @@ void Network::tick(size_t machine) {
   }
   if (self.copy != nullptr) {
     input::Tick info = self.copy->info();
-    if (!self.settings.failover.peers.empty()) info.fitness = process.fitness;
+    if (!self.settings.failover.peers.empty()) {
+      info.fitness = process.fitness;
+      for (const Machine& other : machines_) {
+        const SilentPorts& silent = other.silent_ports;
+        if (&other != &self && std::min(silent.port_ms, silent.master_port_ms) != kForever)
+          info.silent_ports[other.id] = silent;
+      }
+    }
     if (process.slot_migrator != nullptr)
       info.migrations_active = process.slot_migrator->migrations().status().active();
     step(machine, info);
@@ -403,7 +410,7 @@ Machine* Network::machine_at(const std::string& ip, uint16_t port) {
 void Network::connect(size_t machine, const action::Connect& wanted) {
   const LinkId link = wanted.link;
   Machine* callee = machine_at(wanted.ip, wanted.bus_port);
-  if (callee == nullptr)
+  if (callee == nullptr || machines_[machine].cannot_dial || callee->cannot_be_dialed)
     return at(now_ms_ + 1, machine, [=, this] { step(machine, input::Closed{link}); });
   const size_t peer = index_of(*callee);
   const LinkId peer_link = callee->process.state->new_link_id();

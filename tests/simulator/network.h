@@ -75,6 +75,9 @@ struct Machine {
   BusSettings settings;
   std::string disk;  // nodes.conf
   bool has_broken_disk = false;
+  bool cannot_dial = false, cannot_be_dialed = false;  // They concern new links of the bus.
+  SilentPorts silent_ports;  // The probes of the other members of a failover group find these.
+  int64_t blocked_until_ms = kForever;  // A group's world then ends the three faults above.
   int64_t clock_error_ms = 0;
   int64_t load_ms = 0;  // how long a member of a failover group loads its data
   bool takes_writes = false;

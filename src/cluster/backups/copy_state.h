@@ -36,6 +36,8 @@ struct CopyState {
   bool is_outdated = false;
   // This master is deposed, and leaves the election to the others (failover/giving_way.h).
   bool has_resigned = false;
+  // This master may soon give way because its replicas cannot reach it. So it drops none of them.
+  bool keeps_roster = false;
   NodeId resigned_master;  // This is the master before this one, if that has resigned.
   // This master was elected at this time only to pass its data on. It serves no client.
   int64_t relays_since_ms = kNever;

@@ -15,8 +15,12 @@ enum class Fitness : uint8_t {
   kCannotSave,     // It cannot save nodes.conf, so it cannot vote.
   kRefusesWrites,  // Its disk is full or broken, or a save has failed.
   kDiskHangs,
-  kBusy,  // A command or a script has held a shard for longer than failover-on-busy.
+  kBusy,         // A command or a script has held a shard for longer than failover-on-busy.
+  kBlockedPort,  // Most members cannot reach its `port` or its master-port.
 };
+
+// A disk counts as hanging when it has made no progress for so long.
+constexpr int64_t kDiskHangsMs = 10'000;
 
 inline bool is_impaired(Fitness fitness) { return fitness >= Fitness::kCannotSave; }
 
@@ -29,6 +33,8 @@ inline Bytes describe_impairment(Fitness fitness) {
       return "refuses writes because of its disk or a failed save";
     case Fitness::kDiskHangs:
       return "completes no write because its disk hangs";
+    case Fitness::kBlockedPort:
+      return "has a port or a master-port that most members cannot reach";
     default:
       return "is held up by a command or a script";
   }

@@ -1,6 +1,7 @@
 #include "cluster/backups/own_replica_set.h"
 
 #include "base/assert.h"
+#include "cluster/failover/ports.h"
 #include "cluster/state/sending.h"
 
 namespace cobnut::cluster {
@@ -59,7 +60,12 @@ bool doubts_own_log(const BusContext& bus) {
 }
 
 Fitness own_fitness(const BusContext& bus) {
-  return bus.can_save || !bus.rules.members_vote ? bus.replication.fitness : Fitness::kCannotSave;
+  const Fitness fitness = bus.replication.fitness;
+  if (!bus.rules.members_vote) return fitness;
+  if (!bus.can_save) return Fitness::kCannotSave;
+  if (is_impaired(fitness)) return fitness;
+  if (bus.replication.save_would_fail) return Fitness::kCannotSave;
+  return has_blocked_port(bus) ? Fitness::kBlockedPort : fitness;
 }
 
 bool stands_still(const BusContext& bus) {

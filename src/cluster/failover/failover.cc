@@ -7,6 +7,7 @@
 #include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/ports.h"
 #include "cluster/failover/refusals.h"
 #include "cluster/failover/twins.h"
 #include "cluster/state/links.h"
@@ -33,7 +34,7 @@ const Peer* successor_for(const BusContext& bus, const admin_request::HandOver& 
         node == &bus.myself().head())
       continue;
     const bool is_named =
-        peer.entry.host == request.host &&
+        (peer.entry.host == request.host || peer.ip == request.host) &&
         (request.port == peer.address.port || request.port == peer.address.tls_port);
     if (request.host.empty() ? node->has(node_flag::kNoFailover) || !peer.is_listed : !is_named)
       continue;
@@ -235,6 +236,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .token = settings.token};
   report.announced = settings.announced;
   report.lacks_login = lacks_login(bus);
+  report.missed_ports = missed_ports(bus);
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
   if (peers_agree(bus) && state.peers.back().is_listed) return report;
   for (const auto& node : bus.members.all())

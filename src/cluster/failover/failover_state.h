@@ -33,6 +33,7 @@ struct Peer {
   // -- These come from the last answer.
   // The answered question left at this time. It is kNever if there was no answer yet.
   int64_t heard_ms = kNever;
+  int64_t steady_ms = kNever;  // The peer has answered without a gap since this time.
   NodeId id;
   NodeId master;  // The peer follows this node. A master has its own id here.
   NodeAddress address;

@@ -3,6 +3,7 @@
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/ports.h"
 #include "cluster/majority.h"
 
 namespace cobnut::cluster {
@@ -37,10 +38,15 @@ NodeIds fit_replicas(const BusContext& bus) {
   return replicas;
 }
 
-// The replicas use the port of clients, and send an ACK each second.
-bool do_most_miss_port(const BusContext& bus) {
+// The replicas use the port of clients, and send an ACK each second. This also finds a fault behind
+// a proxy, which answers the probes of the port. A replica that is silent on the bus too is slow.
+bool are_most_replicas_silent(const BusContext& bus) {
   const size_t majority = majority_of(bus.copy.roster->lists.back().witnesses.size());
-  return fit_replicas(bus).size() >= bus.replication.replicas_heard + majority;
+  const auto talks_on_bus = [&](const NodeId& id) {
+    return bus.since(bus.copy.statuses.at(id).heard_ms) < kReplicaSilenceMs / 2;
+  };
+  return static_cast<size_t>(std::ranges::count_if(fit_replicas(bus), talks_on_bus)) >=
+         bus.replication.replicas_heard + majority;
 }
 
 // The runtime has already waited before it reports a disk that hangs, or a busy shard.
@@ -48,7 +54,9 @@ Impairment impairment_of(const BusContext& bus) {
   const Fitness fitness = bus.replication.fitness;
   if (fitness == Fitness::kRefusesWrites) return {describe_impairment(fitness), bus.timeout_ms()};
   if (is_impaired(fitness)) return {describe_impairment(fitness), 0};
-  if (fitness == Fitness::kFit && do_most_miss_port(bus)) {
+  if (fitness != Fitness::kFit) return {};
+  if (has_blocked_port(bus)) return {describe_impairment(Fitness::kBlockedPort), 0};
+  if (are_most_replicas_silent(bus)) {
     return {"hears no replica on its port for clients",
             std::max(bus.timeout_ms() - kReplicaSilenceMs, kReplicaSilenceMs)};
   }
@@ -103,10 +111,14 @@ const Peer* GivingWay::tick(BusContext& bus) {
     bus.warn("No replica has taken over, so this master stands for election again");
     copy.has_resigned = false;
   }
+  copy.keeps_roster = false;
   if (copy.is_relay()) return tick_relay(bus);
   const bool leads = bus.myself().has_slots() && copy.term != 0 && !copy.is_deposed();
   const bool is_on = bus.settings.failover.gives_way && bus.settings.keeps(Safeguard::kGivingWay);
-  return leads && is_on ? tick_impaired(bus) : nullptr;
+  if (!leads || !is_on) return nullptr;
+  copy.keeps_roster = may_have_blocked_port(bus) && can_be_replaced(bus) &&
+                      bus.settings.keeps(Safeguard::kKeepsRoster);
+  return tick_impaired(bus);
 }
 
 const Peer* GivingWay::tick_relay(BusContext& bus) {
@@ -138,7 +150,9 @@ const Peer* GivingWay::tick_impaired(BusContext& bus) {
     if (impaired_ms_ - term_began_ms_ < kShortTermMs)
       short_terms_ = std::min(short_terms_ + 1, kShortTermsMax);
     // A handover needs the shards, the stream and a promise on disk.
-    const bool can_hand_over = bus.replication.fitness == Fitness::kRefusesWrites && bus.can_save;
+    const Fitness fitness = bus.replication.fitness;
+    const bool can_hand_over =
+        bus.can_save && (fitness == Fitness::kRefusesWrites || fitness == Fitness::kFit);
     if (const Peer* const successor = can_hand_over ? fit_successor(bus, {}) : nullptr)
       return successor;
   } else if (!bus.is_due(began_ms_ + kHandoverMs)) {

@@ -6,6 +6,7 @@
 #include "cluster/failover/founder.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
+#include "cluster/failover/ports.h"
 #include "cluster/failover/refusals.h"
 #include "cluster/failover/risks.h"
 #include "cluster/majority.h"
@@ -39,10 +40,10 @@ GroupState state_of(const BusContext& bus, bool has_begun_term) {
 // Returns true if another member uses a master that this one has long missed. After a real failure,
 // all members miss it at about the same time.
 bool is_cut_from_master(const BusContext& bus) {
+  constexpr int64_t kSpreadMsMax = 800;
   const Node* const master = bus.myself().master;
-  if (master == nullptr ||
-      bus.since(std::max(master->heard_ms, master->added_ms)) < bus.timeout_ms() * 3 / 2)
-    return false;
+  const int64_t long_ms = bus.timeout_ms() + std::min(bus.timeout_ms() / 2, kSpreadMsMax);
+  if (master == nullptr || since_last_call(bus, *master) < long_ms) return false;
   return std::ranges::any_of(bus.failover.peers, [&](const Peer& peer) {
     return peer.answers && peer.report.knows_master && is_in_own_group(bus, peer);
   });
@@ -148,6 +149,7 @@ bool do_members_vouch(const BusContext& bus, int64_t since_ms) {
 GroupStatus judge_group(const BusContext& bus, bool has_begun_term) {
   GroupStatus status = {.state = state_of(bus, has_begun_term)};
   status.readiness = readiness_in_group(bus, status.state);
+  status.has_blocked_port = is_of_no_use_to_clients(bus);
   if (status.state != GroupState::kOk) return status;
   status.master = bus.myself().head().id;
   status.risk = risk_of_group(bus, status.readiness == NodeReadiness::kReady);
@@ -205,7 +207,8 @@ GroupView group_view_of(const BusContext& bus, const GroupStatus& status, const 
   GroupView view = {.state = status.state,
                     .epoch = bus.myself().head().config_epoch,
                     .can_lose_one = status.risk.empty(),
-                    .risk = status.risk};
+                    .risk = status.risk,
+                    .has_blocked_port = status.has_blocked_port};
   for (const Peer& peer : state.peers)
     view.peers.push_back(view_of_peer(bus, peer, peer.id == bus.myself().id ? own : peer.report));
   if (status.state == GroupState::kOk)

@@ -29,6 +29,7 @@ struct GroupStatus {
   GroupView::State state = GroupView::State::kForming;
   NodeId master;  // It is set only in the state kOk.
   NodeReadiness readiness = NodeReadiness::kJoining;
+  bool has_blocked_port = false;  // as in GroupView
   // It says why the group cannot lose a member now, and is empty if it can.
   std::string risk = "This member knows no master";
 

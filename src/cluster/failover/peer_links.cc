@@ -11,6 +11,7 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kQuestionPauseMsMax = 250;
+constexpr int64_t kGapMs = 1000;  // from one question to the answer to the next
 
 Peer* peer_at(BusContext& bus, LinkId link) {
   const auto found = std::ranges::find(bus.failover.peers, link, &Peer::link);
@@ -137,6 +138,7 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
   bus.has_changed |=
       !peer->answers || peer->id != id || peer->master != master || peer->report != report;
   peer->answers = peer->was_tried = true;
+  if (bus.since(peer->heard_ms) > kGapMs) peer->steady_ms = bus.now_ms;
   peer->heard_ms = peer->attempt_ms;
   peer->id = id;
   peer->master = master;

@@ -14,6 +14,7 @@ namespace {
 
 constexpr Bytes kPeerModule("COBNUT\0\3", 8);
 constexpr size_t kPeerMessageBytesMax = 64 << 10;
+constexpr Bytes kMissedStart = "missed=";
 
 constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
                                               &PeerReport::has_keys,
@@ -41,7 +42,9 @@ std::string write_report(const PeerReport& report) {
     text += name + "=" + std::to_string(checksum) + ",";
   text += " ";
   for (const auto& [id, entry] : report.entries) text += id.text() + "=" + entry_text(entry) + ",";
-  text += " " + write_announcement(report.announced);
+  text += " " + write_announcement(report.announced) + " " + std::string(kMissedStart);
+  for (const auto& [id, ms] : report.missed_ports)
+    text += id.text() + "=" + std::to_string(ms) + ",";
   return text;
 }
 
@@ -75,6 +78,19 @@ bool read_entries(Bytes text, std::map<NodeId, Seed>* entries) {
   return true;
 }
 
+// The word is optional, so a malformed entry is only left out.
+std::map<NodeId, int64_t> read_missed_ports(Bytes words) {
+  while (!words.empty() && !words.starts_with(kMissedStart)) cut_field(&words, ' ');
+  std::map<NodeId, int64_t> missed;
+  if (words.empty()) return missed;
+  for (Bytes list = cut_field(&words, ' ').substr(kMissedStart.size()); !list.empty();) {
+    const Bytes id = cut_field(&list, '=');
+    const uint64_t ms = parse_uint(cut_field(&list, ',')).value_or(UINT64_MAX);
+    if (is_node_id(id) && ms <= INT64_MAX) missed[NodeId(id)] = static_cast<int64_t>(ms);
+  }
+  return missed;
+}
+
 std::optional<PeerReport> read_report(Bytes text) {
   const auto word = [&] { return cut_field(&text, ' '); };
   bool is_valid = true;
@@ -100,6 +116,7 @@ std::optional<PeerReport> read_report(Bytes text) {
       !read_entries(word(), &report.entries))
     return std::nullopt;
   report.announced = read_announcement(text);
+  report.missed_ports = read_missed_ports(text);
   return report;
 }
 

@@ -9,6 +9,7 @@
 //   fingerprints entries
 //
 // The last two are lists of the form "name=checksum," and "id=host:port@bus-port,".
+// Version 0.7.0 adds an announcement (announcement.h), and "missed=" with a list of "id=ms,".
 //
 // Bit i of the flags is entry i of kReportFlags. A reader ignores further words and bits.
 #pragma once
@@ -52,6 +53,8 @@ struct PeerReport {
   // failover-peers of some member may lack a node.
   std::map<NodeId, Seed> entries;
   AnnouncedAddress announced;  // a further word (announcement.h)
+  // Says for how many milliseconds the sender has missed a port of each node (ports.h).
+  std::map<NodeId, int64_t> missed_ports;
 
   bool operator==(const PeerReport&) const = default;
 };

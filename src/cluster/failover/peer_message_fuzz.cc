@@ -44,7 +44,8 @@ void fuzz(Bytes input) {
        .master_port = static_cast<uint16_t>(choices.below(65536)),
        .token = std::string(choices.id()),
        .fingerprints = {{"users", choices.below(65536)}},
-       .entries = {{NodeId(choices.id()), {choices.flip() ? "::1" : "a.b", 1, 2}}}}};
+       .entries = {{NodeId(choices.id()), {choices.flip() ? "::1" : "a.b", 1, 2}}},
+       .missed_ports = {{NodeId(choices.id()), choices.below(65536)}}}};
   std::string data = write_peer_message(message);
   ASSERT(read_peer_message(data) == message);
   ASSERT(read_peer_message(data + " more") == message);  // A later version may add words.

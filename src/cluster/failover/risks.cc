@@ -71,7 +71,7 @@ std::string risk_of_roster(const BusContext& bus) {
 // The master decides, because it has the newest roster. A replica adds what it knows of itself, and
 // names the reason as it sees the members.
 std::string risk_of_group(const BusContext& bus, bool is_ready) {
-  if (!bus.can_save) return flaw_of_member(bus, bus.myself().id);
+  if (own_fitness(bus) == Fitness::kCannotSave) return flaw_of_member(bus, bus.myself().id);
   if (std::string twins = describe_twins(bus); !twins.empty()) return twins;
   if (std::string logins = login_risk(bus); !logins.empty()) return logins;
   if (bus.myself().is_master()) return risk_of_roster(bus);

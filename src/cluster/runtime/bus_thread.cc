@@ -19,6 +19,7 @@ constexpr std::chrono::milliseconds kPoll{1};
 // hand_over() waits this much longer than the bus. So the bus gives up first, unless a script
 // delays it.
 constexpr int64_t kHandoverSlackMs = 1000;
+constexpr int64_t kSavePatienceMsMin = 500;
 
 void write_log(const action::Log& line) {
   const auto write = line.level == log::Level::kDebug     ? log::debug
@@ -313,12 +314,24 @@ void BusThread::tick(int64_t now_ms) {
   input::Tick info = local_.info(now_ms);
   info.migrations_active = slot_migrator_.active();
   info.copy = copy_.info(now_ms);
-  if (server_.cluster.group != nullptr) info.fitness = fitness_.look(info.copy, now_ms);
+  if (server_.cluster.group != nullptr) look_at_member(info, now_ms);
   state_.tick(std::move(info));
   if (copy_.has_new_tokens()) post_job([this](Effects*) { copy_.write_tokens(); });
   sockets_.tick();
   for (input::LookedUp& found : lookups_.take_results()) state_.step(std::move(found));
   if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
+}
+
+void BusThread::look_at_member(input::Tick& info, int64_t now_ms) {
+  info.fitness = fitness_.look(info.copy, now_ms);
+  info.save_would_fail = save_probe_.fails(file_, now_ms);
+  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kBus);
+  const Options& options = server_.options.current();
+  info.silent_ports = port_probes_.look(*group_.view(), options, now_ms);
+  save_patience_ms_ =
+      info.fitness == Fitness::kDiskHangs
+          ? kSavePatienceMsMin
+          : std::clamp<int64_t>(options.cluster_node_timeout, kSavePatienceMsMin, INT32_MAX);
 }
 
 // Performs stages 1, 3 and 4 of the actions. Returns an error if nodes.conf could not be saved.
@@ -354,11 +367,32 @@ void BusThread::perform_at_once(const Actions& actions) {
 
 Status BusThread::save(const ClusterView& view) {
   const int64_t began_ms = monotonic_clock_ms();
-  Status saved = file_->save(view);
+  Status saved = save_patience_ms_ == 0 ? file_->save(view) : save_with_patience(view);
   if (!saved.ok() && !save_failed_) log::warning("cluster", "%s", saved.error().c_str());
   save_failed_ = !saved.ok();
   state_.step(input::Saved{saved.ok(), monotonic_clock_ms() - began_ms});
   return saved;
+}
+
+// While the disk hangs, this thread publishes no view. The last one must not go on attracting
+// clients, so another thread waits for the disk, and this one first says that it is cut off.
+Status BusThread::save_with_patience(const ClusterView& view) {
+  std::promise<Status> saved;
+  std::future<Status> result = saved.get_future();
+  Result<Thread> saver = start_thread("nodes.conf", [&] { saved.set_value(file_->save(view)); });
+  if (!saver.ok()) return file_->save(view);
+  if (result.wait_for(std::chrono::milliseconds(save_patience_ms_)) != std::future_status::ready) {
+    GroupView cut_off = *group_.view();
+    cut_off.state = GroupView::State::kNoMajority;
+    cut_off.master.reset();
+    cut_off.can_lose_one = false;
+    cut_off.risk = cut_off.waits_for =
+        "The disk of this member hangs in a save of its cluster-config-file";
+    log::warning("cluster", "%s", cut_off.waits_for.c_str());
+    group_.publish(std::make_shared<const GroupView>(std::move(cut_off)));
+  }
+  saver->join();
+  return result.get();
 }
 
 void BusThread::tell_others(const Actions& actions, const Status& saved) {

@@ -17,6 +17,8 @@
 #include "cluster/runtime/local_node.h"
 #include "cluster/runtime/name_lookups.h"
 #include "cluster/runtime/nodes_file.h"
+#include "cluster/runtime/port_probes.h"
+#include "cluster/runtime/save_probe.h"
 #include "cluster/slot_migration/slot_migrator.h"
 #include "server_state/cluster_secret.h"
 #include "shard/mailbox.h"
@@ -96,9 +98,11 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   void on_timer() override {}
   void on_alarm() override {}
   void tick(int64_t now_ms);
+  void look_at_member(input::Tick& info, int64_t now_ms);
   Status perform(const BusWork& work);
   void perform_at_once(const Actions& actions);
   Status save(const ClusterView& view);
+  Status save_with_patience(const ClusterView& view);
   void tell_others(const Actions& actions, const Status& saved);
   void pause_writes(int64_t until_ms);
 
@@ -123,10 +127,14 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   std::atomic<size_t> jobs_{0};  // the jobs that are posted and have not finished yet
 
   // -- the bus thread
-  std::unique_ptr<NodesFile> file_;
+  std::shared_ptr<NodesFile> file_;  // A probe that hangs may outlive this object.
   Loop loop_;
   BusSockets sockets_;
   NameLookups lookups_;
+  PortProbes port_probes_;
+  SaveProbe save_probe_;
+  // After so long a save, a member of a failover group stands down. It is 0 in a cluster.
+  int64_t save_patience_ms_ = 0;
   bool ends_ = false;
   bool save_failed_ = false;
   int64_t paused_until_ms_ = 0;  // when the pause of writes ends, or 0 if there is none

@@ -10,7 +10,6 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kDiskHangsMs = 10'000;
 constexpr int64_t kProbeEveryMs = 200;
 // After a longer gap between two looks, the whole process was suspended.
 constexpr int64_t kSuspendedMs = 1000;

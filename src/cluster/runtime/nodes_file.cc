@@ -83,6 +83,16 @@ Status NodesFile::save(const ClusterView& view) const {
   return Ok{};
 }
 
+// A full disk is no obstacle while some of the reserve is left.
+bool NodesFile::could_save() const {
+  const std::string directory = path_.substr(0, path_.rfind('/') + 1);
+  const bool has_reserve = lseek(lock_.get(), 0, SEEK_END) >= 2 * kDiskBlockBytes;
+  return access(directory.c_str(), W_OK) == 0 &&
+         (has_reserve || free_disk_of(lock_.get()) >= 2 * uint64_t{kDiskBlockBytes}) &&
+         (pwrite(lock_.get(), "", 1, 0) == 1 || (has_reserve && errno == ENOSPC)) &&
+         fdatasync(lock_.get()) == 0;
+}
+
 // A file that cannot be read or parsed does not stop the start. Neither does a cluster of one node,
 // because all of its keys are here.
 Status check_start_outside_cluster(const std::string& path) {

@@ -26,6 +26,8 @@ class NodesFile {
   void keep_reserve() { keeps_reserve_ = true; }
   // Replaces the file, and returns when the new content is synced to disk.
   Status save(const ClusterView& view) const;
+  // Tries what a save needs, but changes only the lock's file. Any thread may call it.
+  bool could_save() const;
 
  private:
   Status lock();

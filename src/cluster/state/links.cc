@@ -91,6 +91,11 @@ void adopt_link(BusContext& bus, LinkId link, Node& node) {
   if (node.outbound == 0) bus.tick_at(bus.now_ms + 1);
 }
 
+void hear(const BusContext& bus, Node& node, LinkId link) {
+  node.heard_ms = bus.now_ms;
+  if (link != node.outbound) node.heard_inbound_ms = bus.now_ms;
+}
+
 void maintain_links(BusContext& bus) {
   if (bus.failover.identity.is_hidden()) return;
   // Many links are opened over half of the node timeout, not at once.

@@ -12,6 +12,8 @@ void close_link(BusContext& bus, LinkId link);
 // Records that `node` has opened this link, as its first message has shown. The node's older
 // inbound link is closed.
 void adopt_link(BusContext& bus, LinkId link, Node& node);
+// Records that bytes from `node` have come on this link.
+void hear(const BusContext& bus, Node& node, LinkId link);
 
 // Opens missing links, replaces stuck ones, and sends the pings that are due. It is called at each
 // tick.

@@ -98,9 +98,19 @@ bool is_heard_by_most(const BusContext& bus) {
   return !bus.myself().has_slots() || bus.since(confirmed_at_ms(bus)) < bus.timeout_ms();
 }
 
+int64_t since_last_call(const BusContext& bus, const Node& node) {
+  const bool minds_calls = bus.settings.keeps(Safeguard::kMasterCalls);
+  return bus.since(std::max(minds_calls ? node.heard_inbound_ms : node.heard_ms, node.added_ms));
+}
+
+// A lease rests on the answers to the master's own pings, which come on links that it has opened.
 bool has_abdicated(const BusContext& bus, const Node& master) {
-  return bus.rules.members_vote && bus.settings.keeps(Safeguard::kFormerMaster) &&
-         master.has_slots() && master.denies_term_ms <= bus.now_ms - bus.timeout_ms();
+  if (!bus.rules.members_vote || !master.has_slots()) return false;
+  const int64_t silent_ms = since_last_call(bus, master);
+  const bool only_answers = silent_ms >= bus.timeout_ms() &&
+                            bus.since(master.heard_ms) <= silent_ms - bus.timeout_ms() / 2;
+  return only_answers || (bus.settings.keeps(Safeguard::kFormerMaster) &&
+                          master.denies_term_ms <= bus.now_ms - bus.timeout_ms());
 }
 
 bool has_missed(const BusContext& bus, const Node& master) {

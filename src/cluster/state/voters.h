@@ -42,8 +42,11 @@ int64_t confirmed_at_ms(const BusContext& bus);
 // Returns true if a majority have answered this master within the node timeout, or it has no slots.
 bool is_heard_by_most(const BusContext& bus);
 
-// Returns true if the master of a failover group has not spoken as the master of its epoch for the
-// node timeout. It has started from an older directory, and leads no more.
+// Returns for how many milliseconds the node has sent nothing on a link of its own.
+int64_t since_last_call(const BusContext& bus, const Node& node);
+
+// Returns true if the master of a failover group answers, but has not acted as the master of its
+// epoch for the node timeout. It has started from an older directory, or it cannot dial this node.
 bool has_abdicated(const BusContext& bus, const Node& master);
 
 // Returns true if this node has heard nothing from `master` as a master for the node timeout. Only

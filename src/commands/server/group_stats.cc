@@ -53,7 +53,7 @@ FailoverStats group_stats_of(const GroupView& view, const BackupStats& backups,
                       .members = view.members,
                       .majority = view.majority,
                       .can_lose_one = view.can_lose_one,
-                      .is_ready = readiness == NodeReadiness::kReady &&
+                      .is_ready = readiness == NodeReadiness::kReady && !view.has_blocked_port &&
                                   view.state != GroupView::State::kNoMajority};
   for (const PeerView& peer : view.peers) stats.peers.push_back(peer_stats_of(peer, view, backups));
   if (view.master) stats.master = stats.peers[*view.master].address;

@@ -13,7 +13,7 @@ from tests.harness.marks import Scenario, entry, long, needs
 from tests.harness.needs import Need
 from tests.harness.runner import Counts
 
-from . import balancer, lags
+from . import balancer, blocks, lags
 from .clients import LEDGERS, Clients, OwnPortCaller
 from .hosts import DROPPED, Hosts
 from .rounds import Plan, Rounds
@@ -105,4 +105,5 @@ def check_finds_lost_job(group: Hosts) -> Outcome:
 
 
 SCENARIOS: list[Scenario] = [random_faults, random_faults_with_store, check_finds_lost_write, check_finds_stale_read,
-                             *lags.SCENARIOS, balancer.haproxy, sidekiq_backlog, check_finds_lost_job]
+                             *lags.SCENARIOS, *blocks.SCENARIOS, balancer.haproxy, sidekiq_backlog,
+                             check_finds_lost_job]

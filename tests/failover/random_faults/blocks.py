@@ -1,0 +1,131 @@
+"""A firewall blocks one port of a member, or all connections that it opens. Its other ways still work."""
+from __future__ import annotations
+
+import contextlib
+
+from tests.harness import resp, until
+from tests.harness.backups import network
+from tests.harness.failover_group import PATIENT_MS, Member
+from tests.harness.marks import Scenario
+
+from ..one_failure import TIMEOUT_MS, await_risk, await_spare, judge, make_master
+from .hosts import DROPPED, Hosts
+from .lags import form
+
+
+def blocking(group: Hosts, member: Member, port: int, sender: Member | None = None,
+             fate: str = "DROP") -> contextlib.AbstractContextManager[None]:
+    source = f"-s {sender.host} " if sender else ""
+    return group.hub.filtering([f"{source}-d {member.host} -p tcp --dport {port} -j {fate}"])
+
+
+def await_unready(member: Member) -> None:
+    until(f"{member.name} is not ready", lambda: member.glance().get("failover_ready") == "0")
+
+
+def master_cannot_dial(group: Hosts) -> None:
+    """a master that answers, but cannot connect to the others, is replaced"""
+    master, replicas = form(group)
+    with blocking(group, replicas[0], master.bus_port, master), blocking(group, replicas[1], master.bus_port, master):
+        judge(group, master, b"acknowledged")
+        await_unready(master)
+    await_spare(group)
+
+
+def replica_bus_port_is_blocked(group: Hosts) -> None:
+    """a replica that nobody can dial is not ready, and the master stays"""
+    master, (replica, _) = form(group)
+    with blocking(group, replica, replica.bus_port):
+        await_unready(replica)
+        assert judge(group, replica, b"acknowledged") is master
+    await_spare(group)
+
+
+def check_blocked_master(group: Hosts, master: Member, port: int, fate: str) -> None:
+    with blocking(group, master, port, fate=fate):
+        judge(group, master, b"acknowledged")
+        await_unready(master)
+    await_spare(group)
+
+
+def master_port_is_blocked(group: Hosts) -> None:
+    """a master whose master-port is blocked gives way, and is not ready afterwards"""
+    master, _ = form(group)
+    check_blocked_master(group, master, master.master_port, "DROP")
+
+
+def master_port_refuses(group: Hosts) -> None:
+    """the same if the firewall answers with a reset"""
+    master, _ = form(group)
+    check_blocked_master(group, master, master.master_port, "REJECT --reject-with tcp-reset")
+
+
+def port_is_blocked_beside_voter(group: Hosts) -> None:
+    """a master with one replica and a voter gives way if its port is blocked"""
+    group.form(own_flags={2: ["--failover-vote-only", "yes"]}, timeout_ms=TIMEOUT_MS)
+    group.order("SET", "key", "acknowledged")
+    master = await_spare(group)
+    # The replica is late after two seconds of silence. A write makes it speak just before the block.
+    group.order("SET", "key", "acknowledged")
+    check_blocked_master(group, master, master.port, "DROP")
+
+
+def replica_port_is_blocked(group: Hosts) -> None:
+    """a replica whose port is blocked is not ready, is named as a risk, and is passed over by a handover"""
+    master, (replica, other) = form(group)
+    replica.order("CONFIG", "SET", "replica-priority", 1)
+    with blocking(group, replica, replica.port):
+        await_unready(replica)
+        await_risk(master, f"{replica.address} has a port")
+        group.order_failover(master)
+        assert group.master([replica, other]) is other
+    await_spare(group)
+
+
+def one_forwarder_is_blocked(group: Hosts) -> None:
+    """a replica that alone cannot reach the master's master-port is not ready, and the master stays"""
+    master, (replica, _) = form(group)
+    with blocking(group, master, master.master_port, replica):
+        await_unready(replica)
+        assert judge(group, replica, b"acknowledged") is master
+    await_spare(group)
+
+
+def all_master_ports_are_blocked(group: Hosts) -> None:
+    """if no member can reach a master-port, the master stays ready, and FAILOVER still works"""
+    master, replicas = form(group, timeout_ms=TIMEOUT_MS)
+    with group.hub.filtering([f"-p tcp --dport {master.master_port} -j DROP"]):
+        for replica in replicas:
+            await_unready(replica)
+        assert master.glance()["failover_ready"] == "1" and "gives way" not in master.log()
+        group.order_failover(master)
+        assert group.master(replicas).ask("GET", "key") == b"acknowledged"
+    make_master(group, master)
+
+
+def probes_are_no_connections(group: Hosts) -> None:
+    """the probes of the ports do not count as connections"""
+    master, _ = form(group, timeout_ms=PATIENT_MS)
+    with master.connect() as client:
+        def connections() -> bytes:
+            return bytes(client.call("INFO", "stats").partition(b"total_connections_received:")[2].split()[0])
+
+        before = connections()
+        client.call("WAIT", 3, 1000)  # There is no third replica, so this lets some probes come.
+        assert connections() == before
+
+
+def cut_off_master_closes_again(group: Hosts) -> None:
+    """a master that is cut off also closes a client that has returned before the election"""
+    master, replicas = form(group)
+    with group.filtering(network.partition([master.name], [each.name for each in replicas]), DROPPED):
+        master.await_state("no-majority")
+        with contextlib.suppress(ConnectionError), master.connect() as client:
+            until("the connection ends", lambda: not resp.is_error(client.call("SET", "key", 1), "MASTERDOWN"))
+            raise AssertionError("the master has taken a write")
+
+
+SCENARIOS: list[Scenario] = [
+    master_cannot_dial, replica_bus_port_is_blocked, master_port_is_blocked, master_port_refuses,
+    port_is_blocked_beside_voter, replica_port_is_blocked, one_forwarder_is_blocked, all_master_ports_are_blocked,
+    probes_are_no_connections, cut_off_master_closes_again]
