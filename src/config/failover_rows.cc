@@ -43,7 +43,7 @@ const Option kFailoverRows[] = {
      .runtime = true,
      .ours = true,
      .doc = "The master of a failover group gives way to a fit replica if its disk is full, broken "
-            "or hangs, or if the replicas cannot reach its port."},
+            "or hangs, or if the other members cannot reach one of its ports."},
     {.table = "failover",
      .name = "failover-on-busy",
      .field = &Options::failover_on_busy,

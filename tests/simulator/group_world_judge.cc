@@ -73,7 +73,7 @@ int64_t GroupWorld::fail_for_good(size_t victim) {
   const auto cut_off = [&](Port port) {
     for (const size_t member : listed_) cut_between(victim, member, kForGoodMs, port);
   };
-  const int64_t kind = random_below(11);
+  const int64_t kind = random_below(12);
   say(victim, "Failure " + std::to_string(kind));
   switch (kind) {
     case 0:
@@ -96,7 +96,9 @@ int64_t GroupWorld::fail_for_good(size_t victim) {
       break;
     case 9:
     case 10:
-      (kind == 9 || victim == master() ? machine.cannot_dial : machine.cannot_be_dialed) = true;
+    case 11:
+      (kind == 9 ? machine.cannot_dial : machine.cannot_be_dialed) = true;
+      if (kind == 11) cut_off(Port::kClients);
       break_links(victim);
       break;
     case 4:

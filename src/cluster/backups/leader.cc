@@ -274,7 +274,7 @@ bool Leader::is_late(const BusContext& bus, const NodeId& copy) const {
       (copy == bus.copy.resigned_master && bus.since(began_ms_) < kDropAfterMs) ||
       (status != nullptr && is_impaired(status->fitness) &&
        status->fitness != Fitness::kBlockedPort);
-  if (bus.copy.keeps_roster && status != nullptr && !has_fault) return false;
+  if (bus.copy.keeps_roster && !has_fault) return is_dead(bus, copy);
   if (has_fault && !(is_known && peer->is_caught_up)) return true;
   return is_dead(bus, copy) ||
          std::min(is_known ? peer->late_ms : kForever, bus.since(began_ms_)) >= kDropAfterMs;

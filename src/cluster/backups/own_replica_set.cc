@@ -181,8 +181,11 @@ std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id)
 bool has_master_resigned(const BusContext& bus) {
   const Node* const master = bus.myself().master;
   const BackupMessage* const status = master != nullptr ? fresh_status(bus, master->id) : nullptr;
-  return status != nullptr && status->has_resigned && bus.copy.roster != nullptr &&
-         status->epoch >= bus.copy.roster->version.epoch;
+  if (status == nullptr || !status->has_resigned || bus.copy.roster == nullptr) return false;
+  // A restarted master has no term. If it has resigned by choice, its next term will be later than
+  // its promise. One that only fails to save may still win the promised epoch.
+  const bool shows_promise = status->epoch == 0 && status->fitness != Fitness::kCannotSave;
+  return (shows_promise ? status->promise : status->epoch) >= bus.copy.roster->version.epoch;
 }
 
 // A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER

@@ -15,15 +15,19 @@ constexpr int64_t kShortTermsMax = 4;  // The patience grows fourfold with each.
 constexpr int64_t kHandoverMs = 400;
 constexpr int64_t kStandAgainTurns = 3;
 constexpr int64_t kOrderAgainMs = 100;
+constexpr Bytes kOutOfReach = "cannot be reached by most members";
 
 struct Impairment {
   Bytes why;  // It is empty if the master can serve.
   int64_t patience_ms = 0;
 };
 
-// Returns the status of another member that still follows this master, or nullptr.
+// Returns the status of another member that still follows this master, or nullptr. A member that
+// cannot dial sends no new status, but its reports still say that it is ready.
 const BackupMessage* status_of_follower(const BusContext& bus, const NodeId& id) {
-  const BackupMessage* const status = fresh_status(bus, id);
+  const Peer* const peer = id != bus.myself().id ? peer_with(bus, id) : nullptr;
+  const bool is_ready = peer != nullptr && peer->answers && peer->report.is_ready;
+  const BackupMessage* const status = is_ready ? last_status(bus, id) : fresh_status(bus, id);
   const bool follows = status != nullptr && status->role == BackupMessage::Role::kReplica &&
                        status->promise <= bus.copy.term;
   return follows ? status : nullptr;
@@ -54,6 +58,7 @@ Impairment impairment_of(const BusContext& bus) {
   const Fitness fitness = bus.replication.fitness;
   if (fitness == Fitness::kRefusesWrites) return {describe_impairment(fitness), bus.timeout_ms()};
   if (is_impaired(fitness)) return {describe_impairment(fitness), 0};
+  if (is_out_of_reach(bus)) return {kOutOfReach, 0};
   if (fitness != Fitness::kFit) return {};
   if (has_blocked_port(bus)) return {describe_impairment(Fitness::kBlockedPort), 0};
   if (are_most_replicas_silent(bus)) {
@@ -98,6 +103,18 @@ const Peer* fit_successor(const BusContext& bus, const NodeId& left_out) {
   return best;
 }
 
+// The answers to a candidate come on the links of the others. Without those it cannot win.
+void tick_deposed(BusContext& bus) {
+  CopyState& copy = bus.copy;
+  if (is_out_of_reach(bus)) {
+    if (!std::exchange(copy.has_resigned, true))
+      bus.warn("This master " + std::string(kOutOfReach) + ", so it leaves the election to them");
+  } else if (copy.has_resigned && bus.since(copy.deposed_ms) >= kStandAgainTurns * turn_ms(bus)) {
+    bus.warn("No replica has taken over, so this master stands for election again");
+    copy.has_resigned = false;
+  }
+}
+
 }  // namespace
 
 const Peer* GivingWay::tick(BusContext& bus) {
@@ -107,17 +124,14 @@ const Peer* GivingWay::tick(BusContext& bus) {
     impaired_ms_ = began_ms_ = kForever;
     has_told_of_delay_ = false;
   }
-  if (copy.has_resigned && bus.since(copy.deposed_ms) >= kStandAgainTurns * turn_ms(bus)) {
-    bus.warn("No replica has taken over, so this master stands for election again");
-    copy.has_resigned = false;
-  }
+  if (copy.is_deposed()) tick_deposed(bus);
   copy.keeps_roster = false;
   if (copy.is_relay()) return tick_relay(bus);
   const bool leads = bus.myself().has_slots() && copy.term != 0 && !copy.is_deposed();
   const bool is_on = bus.settings.failover.gives_way && bus.settings.keeps(Safeguard::kGivingWay);
   if (!leads || !is_on) return nullptr;
-  copy.keeps_roster = may_have_blocked_port(bus) && can_be_replaced(bus) &&
-                      bus.settings.keeps(Safeguard::kKeepsRoster);
+  copy.keeps_roster = (may_have_blocked_port(bus) || may_be_out_of_reach(bus)) &&
+                      can_be_replaced(bus) && bus.settings.keeps(Safeguard::kKeepsRoster);
   return tick_impaired(bus);
 }
 

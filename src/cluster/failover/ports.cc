@@ -10,6 +10,7 @@ namespace {
 
 constexpr int64_t kReportedMsMin = 250;  // A single lost packet causes a shorter silence.
 constexpr int64_t kBlockedMsMin = 3000;
+constexpr int64_t kUncalledMsMin = 750;  // A member sends its status four times a second.
 constexpr int64_t kNewsMs = 600;  // A silence is so much older than the report that shows it.
 
 int64_t blocked_after_ms(const BusContext& bus) {
@@ -18,10 +19,23 @@ int64_t blocked_after_ms(const BusContext& bus) {
 
 // Only the time counts in which the peer has answered on the bus without a gap. So a slow link, a
 // busy machine and a short outage of the whole host add nothing.
+int64_t answered_ms(const Peer& peer, int64_t since_ms) {
+  if (!peer.answers) return 0;
+  return peer.heard_ms - std::min(peer.heard_ms, std::max(since_ms, peer.steady_ms));
+}
+
 int64_t missed_ms(const BusContext& bus, const Peer& peer, int64_t SilentPorts::*port) {
   const auto silent = bus.replication.silent_ports.find(peer.id.text());
-  if (!peer.answers || silent == bus.replication.silent_ports.end()) return 0;
-  return peer.heard_ms - std::min(peer.heard_ms, std::max(silent->second.*port, peer.steady_ms));
+  if (silent == bus.replication.silent_ports.end()) return 0;
+  return answered_ms(peer, silent->second.*port);
+}
+
+bool do_most_only_answer(const BusContext& bus, int64_t ms) {
+  if (!bus.settings.keeps(Safeguard::kCalledMaster)) return false;
+  return is_majority(bus, [&](const Node& member) {
+    const Peer* const peer = &member != &bus.myself() ? peer_with(bus, member.id) : nullptr;
+    return peer != nullptr && answered_ms(*peer, member.heard_inbound_ms) >= ms;
+  });
 }
 
 bool do_most_miss_own_ports(const BusContext& bus, int64_t ms) {
@@ -58,6 +72,12 @@ bool may_have_blocked_port(const BusContext& bus) {
   return do_most_miss_own_ports(bus, kReportedMsMin) &&
          !do_most_miss_own_ports(bus, blocked_after_ms(bus) + 2 * kNewsMs);
 }
+
+bool is_out_of_reach(const BusContext& bus) {
+  return do_most_only_answer(bus, std::max(bus.timeout_ms(), kUncalledMsMin));
+}
+
+bool may_be_out_of_reach(const BusContext& bus) { return do_most_only_answer(bus, kUncalledMsMin); }
 
 // If the fault is the master's, that gives way first.
 bool is_of_no_use_to_clients(const BusContext& bus) {

@@ -20,6 +20,13 @@ bool has_blocked_port(const BusContext& bus);
 // master should have given way for that.
 bool may_have_blocked_port(const BusContext& bus);
 
+// Returns true if most members have answered this node for the node timeout, but have sent nothing
+// on links of their own. They cannot dial its bus port.
+bool is_out_of_reach(const BusContext& bus);
+
+// Returns true from the first signs of that on.
+bool may_be_out_of_reach(const BusContext& bus);
+
 // Returns true if this replica cannot serve all its clients, because they cannot reach it or it
 // cannot forward them.
 bool is_of_no_use_to_clients(const BusContext& bus);

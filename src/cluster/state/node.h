@@ -61,8 +61,8 @@ struct Node {
   // The node sent its last PONG at this time, to this node or to one that has gossiped about it.
   int64_t pong_ms = kNever;
   int64_t heard_ms = kNever;  // The last byte from the node came at this time.
-  int64_t heard_inbound_ms =
-      kNever;  // The last byte on a link that it has opened came at this time.
+  // The last byte on a link that the node has opened came at this time.
+  int64_t heard_inbound_ms = kNever;
   // The table has the node as a master, but since this time it has spoken as a replica, or as the
   // master of an earlier epoch.
   int64_t denies_term_ms = kForever;

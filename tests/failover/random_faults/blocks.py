@@ -32,6 +32,22 @@ def master_cannot_dial(group: Hosts) -> None:
     await_spare(group)
 
 
+def master_cannot_be_dialed(group: Hosts) -> None:
+    """a master whose bus port is blocked gives way"""
+    master, _ = form(group)
+    check_blocked_master(group, master, master.bus_port, "DROP")
+
+
+def restarted_master_cannot_be_dialed(group: Hosts) -> None:
+    """a master that restarts behind a firewall leaves the election to the others"""
+    master, _ = form(group)
+    group.kill(master)
+    with group.hub.filtering([f"-d {master.host} -p tcp --syn -j DROP"]):
+        group.start(master)
+        judge(group, master, b"acknowledged")
+    await_spare(group)
+
+
 def replica_bus_port_is_blocked(group: Hosts) -> None:
     """a replica that nobody can dial is not ready, and the master stays"""
     master, (replica, _) = form(group)
@@ -126,6 +142,6 @@ def cut_off_master_closes_again(group: Hosts) -> None:
 
 
 SCENARIOS: list[Scenario] = [
-    master_cannot_dial, replica_bus_port_is_blocked, master_port_is_blocked, master_port_refuses,
-    port_is_blocked_beside_voter, replica_port_is_blocked, one_forwarder_is_blocked, all_master_ports_are_blocked,
-    probes_are_no_connections, cut_off_master_closes_again]
+    master_cannot_dial, master_cannot_be_dialed, restarted_master_cannot_be_dialed, replica_bus_port_is_blocked,
+    master_port_is_blocked, master_port_refuses, port_is_blocked_beside_voter, replica_port_is_blocked,
+    one_forwarder_is_blocked, all_master_ports_are_blocked, probes_are_no_connections, cut_off_master_closes_again]
