@@ -311,8 +311,10 @@ class Group(Fixture):
             address = sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER_NAME)
         if not isinstance(address, list):
             raise ConnectionError(f"{member.name} names no master: {address!r}")
-        named = b":".join(address).decode()
-        return next(other for other in self.members if other.has_address(named)).open(timeout=timeout)
+        return self.reached_at(b":".join(address).decode()).open(timeout=timeout)
+
+    def reached_at(self, address: str) -> Member:
+        return next(member for member in self.members if member.has_address(address))
 
     def ask(self, *words: object) -> Any:
         """The master's reply. The command is sent again if the master changes, so it may run more than once."""

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from . import needs
-from .namespaces import check, enter_own_network
+from .namespaces import HUB_ADDRESS, Hub, check, enter_own_network
 from .ports import HOST
 from .small_disk import enter_own_mounts
 
@@ -22,7 +22,7 @@ ANSWER_FLAGS = 0x8580  # an authoritative response, with recursion
 POINTER_TO_QUESTION = 0xC000 | HEADER_BYTES
 POLL_SECONDS = 0.1
 NSCD_FOLDER = "/var/run/nscd"
-SETTINGS = {"resolv.conf": f"nameserver {HOST}\nsearch .\noptions timeout:30 attempts:1\n",
+SETTINGS = {"resolv.conf": "nameserver {host}\nsearch .\noptions timeout:30 attempts:1\n",
             "nsswitch.conf": "passwd: files\ngroup: files\nhosts: dns\n"}
 
 _libc = ctypes.CDLL(None, use_errno=True)
@@ -41,16 +41,15 @@ def mount_over(source: Path, target: str) -> None:
     check(_libc.mount(bytes(source), target.encode(), None, ctypes.c_ulong(MS_BIND), None))
 
 
-def redirect_resolver(folder: str) -> None:
+def redirect_resolver(folder: str, host: str) -> None:
     """nscd is hidden too, because it would ask the machine's own DNS server."""
     enter_own_mounts()
     for name, text in SETTINGS.items():
-        Path(folder, name).write_text(text, encoding="ascii")
+        Path(folder, name).write_text(text.format(host=host), encoding="ascii")
         mount_over(Path(folder, name), f"/etc/{name}")
     if os.path.isdir(NSCD_FOLDER):
         Path(folder, "nscd").mkdir()
         mount_over(Path(folder, "nscd"), NSCD_FOLDER)
-    enter_own_network()
 
 
 def read_question(query: bytes) -> tuple[str, int, int]:
@@ -71,15 +70,20 @@ class NameServer:
         self.failed: set[str] = set()  # the names whose queries have met a fault
 
     @contextlib.contextmanager
-    def running(self, folder: str) -> Iterator[NameServer]:
-        """The process must not have started a thread yet."""
+    def running(self, folder: str, hub: Hub | None = None) -> Iterator[NameServer]:
+        """The process must not have started a thread yet. With a hub, it answers the servers in their namespaces."""
+        host = HUB_ADDRESS if hub else HOST
         try:
-            redirect_resolver(folder)
+            redirect_resolver(folder, host)
+            if not hub:
+                enter_own_network()
+            elif os.geteuid():
+                Path("/proc/sys/net/ipv4/ip_unprivileged_port_start").write_text("0", encoding="ascii")
         except OSError as error:
             needs.require(False, f"network and mount namespaces ({error})", in_ci=False)
         stops = threading.Event()
         with socket.socket(type=socket.SOCK_DGRAM) as listener:
-            listener.bind((HOST, 53))
+            listener.bind((host, 53))
             listener.settimeout(POLL_SECONDS)
             thread = threading.Thread(target=self._serve, args=(listener, stops))
             thread.start()

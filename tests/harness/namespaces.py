@@ -122,6 +122,10 @@ class Hub:
         except OSError as error:
             raise needs.Missing(f"it needs the queueing discipline tbf: {error}") from None
 
+    def lift_rate(self, address: str) -> None:
+        """Undoes `limit_rate`."""
+        feed([program("tc"), "-batch", "-"], [f"qdisc delete dev host{address.split('.')[2]} root"])
+
     def apply(self) -> None:
         feed([self.restore, "--wait"], ["*filter", *(f"-A FORWARD {rule}" for rule in self.rules), "COMMIT"])
 

@@ -207,10 +207,11 @@ class Runner(argparse.ArgumentParser):
         return [Case(name, scenario, functools.partial(make_fixture, self.options.binary))
                 for name, scenario in self.chosen().items()]
 
-    def run(self, cases: Sequence[Case], stops_at_failure: bool = False) -> int:
+    def run(self, cases: Sequence[Case], stops_at_failure: bool = False,
+            summarize: Callable[[list[object]], None] = lambda _: None) -> int:
         """Ends with the line `N passed, N failed`, and returns the exit status.
 
-        A run that tests nothing fails, unless a need is missing.
+        A run that tests nothing fails, unless a need is missing. `summarize` gets what the scenarios have returned.
         """
         with contextlib.closing(outcomes_of(cases, self.options.jobs, self.options.keep)) as outcomes:
             for outcome in outcomes:
@@ -218,6 +219,7 @@ class Runner(argparse.ArgumentParser):
                 self.total.update(outcome.note if isinstance(outcome.note, Counts) else ())
                 if stops_at_failure and outcome.status == FAILED:
                     break
+        summarize([outcome.note for outcome in self.outcomes])
         if self.total:
             print(f"in all: {self.total}")
         counts = collections.Counter(outcome.status for outcome in self.outcomes)

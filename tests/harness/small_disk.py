@@ -15,9 +15,10 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 
 def enter_own_mounts() -> None:
+    """It makes a user namespace only if it must, because a `Hub` would lose its rights there."""
     user, group = os.geteuid(), os.getegid()
-    check(_libc.unshare(CLONE_NEWNS | (CLONE_NEWUSER if user else 0)))
-    if user:
+    if _libc.unshare(CLONE_NEWNS) != 0:
+        check(_libc.unshare(CLONE_NEWNS | CLONE_NEWUSER))
         for name, text in ("setgroups", "deny"), ("uid_map", f"{user} {user} 1"), ("gid_map", f"{group} {group} 1"):
             Path("/proc/self", name).write_text(text, encoding="ascii")
     check(_libc.mount(None, b"/", None, ctypes.c_ulong(MS_REC | MS_PRIVATE), None))
