@@ -9,6 +9,13 @@ partitions, FAILOVER. Each group has a seed, which chooses its shape and its fau
 
     tests/run failover random_faults --rounds 300 --seed 7
     tests/run failover random_faults_with_store --store-rounds 50
+
+In each round of `judge`, one member of a new group fails and never recovers. The seed chooses the fault, the shape and
+the victim. `fault_table` measures the master's faults beside Valkey. `no_false_alarm` has heavy load and no fault.
+
+    tests/run failover judge --judge-rounds 200 --seed 0 --jobs 8
+    tests/run failover fault_table --control /path/to/valkey-server --jobs 4
+    tests/run failover no_false_alarm --minutes 60
 """
 import argparse
 import functools
@@ -21,6 +28,7 @@ from tests.harness.failover_group import Group
 from tests.harness.marks import Scenario
 from tests.harness.runner import named, positive, tests_in
 
+from .judge import cases as judged
 from .random_faults import scenarios
 from .random_faults.hosts import Hosts
 from .random_faults.rounds import Plan
@@ -38,11 +46,13 @@ def find_scenarios() -> dict[str, Scenario]:
     return found
 
 
-SUITE = Suite(__doc__, named(scenarios.SCENARIOS) | find_scenarios(), jobs=3, options="--jobs 1", seconds=120,
-              packages="check failover")
+SUITE = Suite(__doc__, named([*scenarios.SCENARIOS, *judged.SCENARIOS]) | find_scenarios(), jobs=3, options="--jobs 1",
+              seconds=120, packages="check failover")
 
 
 def cases_of(case: Case, options: argparse.Namespace) -> list[Case]:
+    if case.scenario in judged.SCENARIOS:
+        return judged.cases_of(case, options)
     if case.scenario not in scenarios.SCENARIOS:
         return [case]
     case = case._replace(make_fixture=functools.partial(Hosts, options.binary, timeout_ms=options.timeout))
@@ -60,8 +70,10 @@ def main() -> int:
     add("--rounds", type=positive, default=100, help="of random_faults; each has at least one fault")
     add("--store-rounds", type=positive, default=50, help="of random_faults_with_store")
     add("--seed", type=int, default=random.randrange(1_000_000), help="of the first group")
-    add("--timeout", type=positive, default=1000, metavar="MS", help="cluster-node-timeout in network namespaces")
+    add("--timeout", type=positive, default=1000, metavar="MS", help="cluster-node-timeout of random faults")
+    judged.add_options(runner)
     runner.add_old_binary("an earlier release with failover groups, for upgrade")
     options = runner.parse()
     cases = runner.cases(functools.partial(Group, old_binary=options.old_binary))
-    return runner.run([each for case in cases for each in cases_of(case, options)])
+    cases = [each for case in cases for each in cases_of(case, options)]
+    return runner.run(cases, summarize=functools.partial(judged.summarize, cases))
