@@ -82,7 +82,8 @@ def print_verdicts(plans: Sequence[Plan], verdicts: Sequence[Verdict]) -> None:
             if own:
                 print("", fault, "master" if hits_master else "replica", f"{len(passed)} of {len(own)}",
                       spread([each.idle_seconds for each in passed]), spread([each.ready_seconds for each in passed]),
-                      sum(each.failovers for each in passed), sum(each.has_lost_two for each in passed), "", sep=" | ")
+                      sum(each.has_failed_over for each in passed), sum(each.has_lost_two for each in passed), "",
+                      sep=" | ")
     if failed := sorted({plan.seed for plan in plans} - {verdict.plan.seed for verdict in verdicts}):
         print("the seeds that have not passed:", *failed)
 

@@ -1,6 +1,7 @@
 """The promise of a group: a client writes through every ready member, and finds every acknowledged write."""
 from __future__ import annotations
 
+import math
 import time
 
 from tests.harness import WAIT_SECONDS, until
@@ -11,7 +12,7 @@ from ..random_faults.clients import Caller
 from .machines import Machines
 from .writers import Writers, caller_at
 
-REPLY_SECONDS, POLL_SECONDS = 5.0, 0.25
+REPLY_SECONDS, POLL_SECONDS = 5.0, 0.5
 
 
 class Judge:
@@ -38,15 +39,15 @@ class Judge:
 
         Some faults show late, so it goes on for at least `watch_seconds`.
         """
-        began = holds_since = now()
+        began, holds_since = now(), math.inf
         while True:
             complaint, asked = self.complaint(), now()
             if complaint != self.last_complaint:
                 self.group.note(complaint or "clients write through all ready members")
             self.last_complaint = complaint
+            holds_since = math.inf if complaint else min(holds_since, asked)
             if complaint:
                 assert asked < began + WAIT_SECONDS, f"{WAIT_SECONDS:.0f} s after the fault, {complaint}"
-                holds_since = asked
             elif asked > max(began + watch_seconds, holds_since + self.group.timeout_ms / 1000):
                 return holds_since - began
             time.sleep(POLL_SECONDS)

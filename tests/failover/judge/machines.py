@@ -4,7 +4,8 @@ from __future__ import annotations
 import contextlib
 import http.client
 import os
-from collections.abc import Sequence
+import time
+from collections.abc import Callable, Sequence
 
 from tests.harness.certificates import Authority
 from tests.harness.failover_group import GLANCE_SECONDS, Member
@@ -17,11 +18,15 @@ from ..random_faults.clients import MASTER_PORT, SENTINEL
 from ..random_faults.hosts import Host, Hosts
 
 TIMEOUT_MS = 3000  # the default of a group
+POLL_SECONDS = 0.2
 HTTP_PORT, TLS_PORT = 9121, 6479
 SMALL_DISK_BYTES, MIN_FREE_BYTES = 192 << 20, 8 << 20
 
 
 class Machine(Host):
+    def __str__(self) -> str:
+        return self.name
+
     def has_address(self, address: str) -> bool:
         return address.rpartition(":")[0] in (self.host, name_of(self))
 
@@ -117,6 +122,15 @@ class Machines(Hosts):
             probe.request("GET", "/health/ready")
             return probe.getresponse().status == 200
         return False
+
+    def await_master(self, find: Callable[[], Member | None], what: str) -> Member:
+        """It asks less often, because each look opens a connection to every member."""
+        def find_or_pause() -> Member | None:
+            if not (found := find()):
+                time.sleep(POLL_SECONDS)
+            return found
+
+        return super().await_master(find_or_pause, what)
 
     def change_master(self, successor: Member) -> None:
         """Asks for a planned change. The group may refuse it for now."""

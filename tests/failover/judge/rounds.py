@@ -47,12 +47,12 @@ class Verdict(NamedTuple):
     plan: Plan
     idle_seconds: float  # the longest time without a write
     ready_seconds: float  # until clients could write through all ready members
-    failovers: int
+    has_failed_over: bool
     has_lost_two: bool  # The gauge was 1 in spite of the fault, and the group then outlived its master.
 
     def __str__(self) -> str:
-        return (f"{self.idle_seconds:.1f} s without service, all ready members serve after {self.ready_seconds:.1f} s, "
-                f"{self.failovers} failovers{', then the master was killed' * self.has_lost_two}")
+        return (f"{self.idle_seconds:.1f} s without service, all ready members serve after {self.ready_seconds:.1f} s"
+                f"{', a failover' * self.has_failed_over}{', then the master was killed' * self.has_lost_two}")
 
 
 class Round:
@@ -107,22 +107,23 @@ class Round:
         group.endings.callback(judge.close)
         judge.keeps_connections = self.plan.fault == MAXCLIENTS  # It is right to refuse new clients then.
         judge.complaint()
-        epoch = int(judge.view(failed)["failover_epoch"])
+        epoch = judge.view(failed)["failover_epoch"]
         self.lags.play(self.plan.lag, self.master, self.laggards())
+        self.writers.rush()
         began = self.strike()
         timeouts = LATE_WATCH_TIMEOUTS if self.fault.shows_late else WATCH_TIMEOUTS
         ready_seconds = judge.await_service(timeouts * group.timeout_ms / 1000)
         idle_seconds = self.writers.longest_gap(began, now())
         judge.check_writes()
         view = judge.view(failed)
-        failovers = int(view["failover_epoch"]) - epoch
-        assert self.plan.hits_master or not failovers, f"the fault of a replica has caused {failovers} failovers"
+        has_failed_over = view["failover_epoch"] != epoch
+        assert self.plan.hits_master or not has_failed_over, "the fault of a replica has caused a needless failover"
         master = next(member for member in group.members if member.has_address(view["failover_master"]))
         has_lost_two = self.test_gauge(judge, master)
         for member in group.members:
             if not member.is_killed:
                 member.check_running()
-        return Verdict(self.plan, idle_seconds, ready_seconds, failovers, has_lost_two)
+        return Verdict(self.plan, idle_seconds, ready_seconds, has_failed_over, has_lost_two)
 
     def test_gauge(self, judge: Judge, master: Member) -> bool:
         """If the master says in spite of the fault that the group can lose a member, it is killed."""

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import random
 import threading
+import time
 from collections.abc import Container, Sequence
 
 from tests.harness import resp, until
@@ -16,7 +17,7 @@ from ..random_faults.clients import SENTINEL, Caller
 from .machines import Machines
 
 KEY = "numbers"
-PAUSE_SECONDS = 0.05  # between two writes of a client, on average
+PAUSE_SECONDS, RUSH_PAUSE_SECONDS = 0.2, 0.001  # between two writes of a client, on average
 RESIDENT_SECONDS, VISITOR_SECONDS = 12.0, 0.5  # how long each waits for a reply
 VISITORS = 2
 
@@ -38,6 +39,7 @@ class Writers:
         self.numbers = itertools.count()
         self.acknowledged: list[int] = []
         self.visits: list[tuple[float, int]] = []  # the time of each acknowledgement to a visitor, and its number
+        self.rush_ends = 0.0
         self.stopped = threading.Event()
         group.endings.callback(self.stopped.set)
         residents = [caller_at(group, [member], way, RESIDENT_SECONDS)
@@ -49,9 +51,17 @@ class Writers:
             thread.start()
         until("the clients write", lambda: len(self.visits) > 2 * VISITORS)
 
+    def rush(self) -> None:
+        """The load is light, so that many rounds can run at once. But writes are in flight just after this call."""
+        self.rush_ends = now() + 3 * PAUSE_SECONDS
+        time.sleep(2 * PAUSE_SECONDS)
+
+    def pause(self, is_visitor: bool) -> float:
+        return RUSH_PAUSE_SECONDS if now() < self.rush_ends and not is_visitor else PAUSE_SECONDS
+
     def work(self, caller: Caller, is_visitor: bool) -> None:
         with contextlib.closing(caller):
-            while not self.stopped.wait(random.uniform(0, 2 * PAUSE_SECONDS)):
+            while not self.stopped.wait(random.uniform(0, 2 * self.pause(is_visitor))):
                 number = next(self.numbers)
                 if not self.write(caller, number) and is_visitor:
                     self.visits.append((now(), number))
