@@ -13,8 +13,9 @@ from tests.harness.name_server import Fault as DnsFault
 from tests.harness.preload import DISK_HANGS, WRITES_FAIL, Disk
 
 from .machines import MIN_FREE_BYTES, Machines
+from .writers import KEY
 
-# A replica runs it too, and SCRIPT KILL ends it only there.
+# A replica runs it too. At a master it writes, so SCRIPT KILL cannot end it.
 ENDLESS_SCRIPT = "redis.pcall('SET', 'key', 'unfinished') while true do end"
 CROWD = 40
 BLOCKS = ["DROP", "REJECT --reject-with tcp-reset"]
@@ -42,7 +43,7 @@ class Victim:
 
     def run_script(self) -> None:
         client = self.group.endings.enter_context(self.member.connect())
-        client.send_requests([["EVAL", ENDLESS_SCRIPT, 1, "key"]])
+        client.send_requests([["EVAL", ENDLESS_SCRIPT, 2, "key", KEY]])
 
     def reach_maxclients(self) -> None:
         """Idle clients take all places, and then its replication links break."""

@@ -12,15 +12,16 @@ from ..random_faults.clients import Caller
 from .machines import Machines
 from .writers import Writers, caller_at
 
-REPLY_SECONDS, POLL_SECONDS = 5.0, 0.5
+REPLY_SECONDS, POLL_SECONDS = 2.0, 0.5
 
 
 class Judge:
-    def __init__(self, group: Machines, writers: Writers) -> None:
-        self.group, self.writers = group, writers
-        self.callers = {member: [caller_at(group, [member], way, REPLY_SECONDS) for way in group.ways]
+    def __init__(self, group: Machines, writers: Writers, keeps_connections: bool) -> None:
+        """Unless it keeps its connections, each write comes from a new client."""
+        self.group, self.writers, self.keeps_connections = group, writers, keeps_connections
+        patience = WAIT_SECONDS if keeps_connections else REPLY_SECONDS
+        self.callers = {member: [caller_at(group, [member], way, patience) for way in group.ways]
                         for member in group.members}
-        self.keeps_connections = False  # Otherwise each write comes from a new client.
         self.last_complaint = ""
 
     def complaint(self) -> str:

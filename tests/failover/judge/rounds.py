@@ -5,6 +5,7 @@ import random
 import time
 from typing import NamedTuple
 
+from tests.harness import until
 from tests.harness.backups.history import now
 from tests.harness.failover_group import Member
 
@@ -103,10 +104,9 @@ class Round:
 
     def judge(self) -> Verdict:
         group, failed = self.group, self.victim.member
-        judge = Judge(group, self.writers)
+        judge = Judge(group, self.writers, keeps_connections=self.plan.fault == MAXCLIENTS)  # New ones are refused.
         group.endings.callback(judge.close)
-        judge.keeps_connections = self.plan.fault == MAXCLIENTS  # It is right to refuse new clients then.
-        judge.complaint()
+        until("clients write before the fault", lambda: not judge.complaint())
         epoch = judge.view(failed)["failover_epoch"]
         self.lags.play(self.plan.lag, self.master, self.laggards())
         self.writers.rush()
