@@ -28,7 +28,8 @@ redis.call('INCR', KEYS[1])
 while now() < ends do end
 """
 FILL_SCRIPT = "for number = 1, ARGV[1] do redis.call('SADD', KEYS[1], 'element:' .. number) end"
-SAVES = ["BGSAVE", "BGREWRITEAOF", "SAVE"]
+SAVES = ["BGSAVE", "BGREWRITEAOF"]
+PATIENCE_SECONDS = 10 * WAIT_SECONDS  # SAVE holds up all clients, and a busy disk is slow.
 
 Requests = Sequence[Sequence[object]]
 
@@ -105,15 +106,16 @@ def occupy_processors(group: Group) -> None:
 
 def start_load(group: Group, master: Member) -> Load:
     def through(member: Member) -> Callable[[], Client]:
-        return lambda: member.connect_master_port(WAIT_SECONDS)
+        return lambda: member.connect_master_port(PATIENCE_SECONDS)
 
     def at(member: Member) -> Callable[[], Client]:
-        return lambda: member.connect(WAIT_SECONDS)
+        return lambda: member.connect(PATIENCE_SECONDS)
 
     load = Load(group)
     for member in group.members:
         load.add("pipelines", through(member), small_writes, 0)
         load.add("saves", at(member), lambda: [[random.choice(SAVES)]], 20)
+    load.add("saves", at(master), lambda: [["SAVE"]], 90)  # At both replicas at once it would be a fault.
     load.add("large values", through(group.replicas()[0]), large_value, 2)
     load.add("long commands", at(master), long_command, 5)
     return load
