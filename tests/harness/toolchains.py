@@ -56,6 +56,7 @@ TOOLCHAINS = {
         ["package.json"],
         [["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"]]),
     "ruby": Toolchain([Tool("Ruby", ["ruby", "--version"], "2.7")]),
+    "php": Toolchain([Tool("PHP", ["php", "--version"], "7.4")]),
     "java": Toolchain(
         [Tool("a JDK", ["javac", "-version"], "17"), Tool("Maven", ["mvn", "--batch-mode", "--version"], "3")],
         ["pom.xml"],

@@ -3,9 +3,11 @@ from __future__ import annotations
 
 import contextlib
 import os
+from collections.abc import Sequence
 
-from tests.harness import HOST, Server, until
+from tests.harness import HOST, until
 from tests.harness.failover_group import MASTER_NAME, Group, Member
+from tests.harness.namespaces import Hub
 from tests.harness.needs import require
 from tests.harness.nginx import PROGRAM as NGINX
 from tests.harness.programs import spawn
@@ -30,9 +32,24 @@ class Deployment(Group):
     """Three members with a password. nginx balances connections over their master-ports."""
 
     routes = ["sentinel", "master-port"]
+    is_judged = True  # whether libraries_events fails for a lost write or a stuck library
+    hub: Hub | None = None
 
-    def deploy(self, timeout_ms: int) -> None:
-        self.form(3, password=PASSWORD, timeout_ms=timeout_ms)
+    def use_namespaces(self) -> None:
+        """Each member that is deployed afterwards has a network namespace of its own."""
+        self.hub = self.endings.enter_context(contextlib.closing(Hub()))
+
+    def place(self, member: Member) -> Member:
+        if self.hub:
+            member.host, member.wrapper = self.hub.attach()
+            member.set_flag("bind", member.host)
+        return member
+
+    def create(self, flags: Sequence[object] = ()) -> Member:
+        return self.place(super().create(flags))
+
+    def deploy(self, timeout_ms: int, flags: Sequence[object] = ()) -> None:
+        self.form(3, flags, password=PASSWORD, timeout_ms=timeout_ms)
 
     def start_balancer(self) -> str:
         """Returns its address. If a member refuses a connection, nginx tries the next one."""
@@ -51,68 +68,90 @@ class Deployment(Group):
         """The environment variables that lead a program to the master."""
         if route == "master-port":
             return {"ADDRESSES": self.start_balancer(), "MASTER_NAME": "", "PASSWORD": PASSWORD}
-        addresses = ",".join(f"{HOST}:{member.sentinel_port}" for member in self.members)
+        return self.sentinel_route(self.members)
+
+    def sentinel_route(self, members: list[Member]) -> dict[str, str]:
+        addresses = ",".join(f"{member.host}:{member.sentinel_port}" for member in members)
         return {"ADDRESSES": addresses, "MASTER_NAME": MASTER_NAME, "PASSWORD": PASSWORD}
 
+    def await_safety(self) -> Member:
+        """Returns the master, when the group is whole and can lose any member."""
+        until("the group can lose a member", lambda: self.await_whole().glance().get("failover_can_lose_one") == "1")
+        return self.await_whole()
+
+    def processes_of(self, member: Member) -> list[Member]:
+        return [member]
+
     def kill(self, member: Member) -> None:
-        member.kill()
+        for process in self.processes_of(member):
+            process.kill()
+
+    def hand_over(self, master: Member) -> None:
+        self.order_failover(master)
 
     def stop(self, member: Member) -> None:
         member.terminate()
 
     def start(self, member: Member) -> None:
-        member.start()
+        for process in self.processes_of(member):
+            process.start()
 
 
 class Control(Deployment):
     """Each member is a Valkey 9 server and a Sentinel, which stop and start together."""
 
     routes = ["sentinel"]
+    is_judged = False
 
-    def deploy(self, timeout_ms: int) -> None:
+    def deploy(self, timeout_ms: int, flags: Sequence[object] = ()) -> None:
+        """It ignores the flags, which are Cobnut's."""
         self.members = [self.adopt(Member(self.binary, name=name, parent=self.folder, port=self.free_port(4)))
                         for name in "abc"]
-        self.sentinels: dict[Member, Server] = {}
-        first = self.members[0]
-        settings = {"monitor": f"{HOST} {first.port} {QUORUM}", "auth-pass": PASSWORD,
+        self.sentinels: dict[Member, Member] = {}
+        first, *_ = [self.place(member) for member in self.members]
+        settings = {"monitor": f"{first.host} {first.port} {QUORUM}", "auth-pass": PASSWORD,
                     "down-after-milliseconds": timeout_ms, "failover-timeout": FAILOVER_TIMEOUT_MS}
         for member in self.members:
             member.password = PASSWORD
             member.file = write_file(self, f"{member.name}.conf", "\n".join([
                 f"requirepass {PASSWORD}", f"masterauth {PASSWORD}", "appendonly yes", "repl-diskless-sync-delay 0",
-                "" if member is first else f"replicaof {HOST} {first.port}\n"]))
+                "" if member is first else f"replicaof {first.host} {first.port}\n"]))
             name = f"sentinel-{member.name}"
             file = write_file(self, f"{name}.conf",
                               "".join(f"sentinel {key} {MASTER_NAME} {value}\n" for key, value in settings.items()))
-            self.sentinels[member] = self.adopt(Server(self.binary, ["--sentinel"], name=name, parent=self.folder,
-                                                       port=member.sentinel_port, file=file))
+            self.sentinels[member] = self.adopt(Member(
+                self.binary, ["--bind", member.host, "--sentinel"], name=name, parent=self.folder,
+                port=member.sentinel_port, file=file, wrapper=member.wrapper))
+            self.sentinels[member].host = member.host
             self.start(member)
         self.await_whole()
 
-    def kill(self, member: Member) -> None:
-        member.kill()
-        self.sentinels[member].kill()
+    def await_safety(self) -> Member:
+        return self.await_whole()
+
+    def processes_of(self, member: Member) -> list[Member]:
+        return [member, self.sentinels[member]]
+
+    def hand_over(self, master: Member) -> None:
+        """It takes the way that loses no write."""
+        until("a Sentinel begins the failover",
+              lambda: self.sentinels[master].ask("SENTINEL", "FAILOVER", MASTER_NAME, "COORDINATED") == b"OK")
 
     def stop(self, member: Member) -> None:
-        """A master first hands over, in the way that loses no write."""
         if member is self.master():
-            until("a Sentinel begins the failover",
-                  lambda: self.sentinels[member].ask("SENTINEL", "FAILOVER", MASTER_NAME, "COORDINATED") == b"OK")
+            self.hand_over(member)
             until("the master has changed", lambda: self.whole_master() not in (None, member))
         member.stop()
         self.sentinels[member].stop()
-
-    def start(self, member: Member) -> None:
-        member.start()
-        self.sentinels[member].start()
 
     def rows_at(self, member: Member, subcommand: str) -> list[dict[bytes, bytes]]:
         rows = self.sentinels[member].ask("SENTINEL", subcommand, *[MASTER_NAME] * (subcommand != "MASTERS"))
         return [dict(zip(row[::2], row[1::2])) for row in rows]
 
-    def agreed_master(self, among: object = ()) -> Member | None:
-        named = {int(self.rows_at(member, "MASTERS")[0][b"port"]) for member in self.present()}
-        return next((member for member in self.present() if named == {member.port}), None)
+    def agreed_master(self, among: Sequence[Member] = ()) -> Member | None:
+        among = among or self.present()
+        named = {int(self.rows_at(member, "MASTERS")[0][b"port"]) for member in among}
+        return next((member for member in among if named == {member.port}), None)
 
     def whole_master(self) -> Member | None:
         """The master, if both replicas follow it, and each Sentinel reaches all other processes."""

@@ -30,6 +30,7 @@ LIBRARIES = {
     "jedis": Program("java", [*JAVA, "JedisWriter"], has_retry_setting=True),
     "lettuce": Program("java", [*JAVA, "LettuceWriter"]),
     "redisson": Program("java", [*JAVA, "RedissonWriter"]),
+    "predis": Program("php", ["php", "predis.php"]),
 }
 LOCKS = {"redisson-locks": Program("java", [*JAVA, "RedissonContenders"], pause_ms=20)}
 QUEUES = {

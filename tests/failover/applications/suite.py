@@ -4,6 +4,7 @@ All chosen programs write at once, each through sentinel-port and through master
 retries runs with and without it. After each change of the master, all must write again while the old master is down.
 A scenario prints a table. It fails if an acknowledged write or job is lost, if a rolling restart applies a
 library's write twice, or if a lock or a limiter breaks its promise.
+libraries_events uses only sentinel-port and the default settings, and gives each member a network namespace.
 The first run installs the programs' packages into build/compat/applications.
 """
 from __future__ import annotations
@@ -22,6 +23,7 @@ from tests.harness.runner import named, positive
 
 from .application import Application, Result
 from .deployments import Control, Deployment
+from .events import EVENTS, run_events
 from .programs import LIBRARIES, LOCKS, QUEUES, SOURCES, Program
 
 KILL_TIMEOUT_MS = 1500
@@ -30,6 +32,7 @@ RECOVERY_SECONDS = 180
 # RQ and Celery run an interrupted job again only after some timeouts of their own.
 DRAIN_SECONDS = 240
 POLL_SECONDS = 0.2
+QUEUE_FLAGS = ("--pops-wait-for-backups", "no")  # as the manual advises
 
 
 class Trial:
@@ -41,7 +44,7 @@ class Trial:
             raise SkipTest("--programs names none of its programs")
         self.group, self.options = group, options
         self.applications: list[Application] = []
-        group.deploy(timeout_ms)
+        group.deploy(timeout_ms, QUEUE_FLAGS if programs is QUEUES else ())
         routes = {route: group.open_route(route) for route in group.routes if route in options.routes}
         for (name, program), route, setting in itertools.product(programs.items(), routes, options.settings):
             if name in options.programs and (setting == "defaults" or program.has_retry_setting):
@@ -136,6 +139,15 @@ def libraries_restarts(group: Deployment, options: argparse.Namespace) -> None:
 
 
 @long
+def libraries_events(group: Deployment, options: argparse.Namespace) -> None:
+    """prints how long each library cannot write after a kill, a planned change, a frozen member and a cut"""
+    programs = {name: program for name, program in LIBRARIES.items() if name in options.programs}
+    if not programs or "sentinel" not in options.routes:
+        raise SkipTest("it needs a library and the route `sentinel`")
+    run_events(group, options.events, programs)
+
+
+@long
 def locks_kills(group: Deployment, options: argparse.Namespace) -> None:
     """Redisson's locks have one holder, and its limiters grant no more than their rate, though masters are killed"""
     trial = Trial(group, options, LOCKS, KILL_TIMEOUT_MS)
@@ -162,15 +174,15 @@ def queues_restarts(group: Deployment, options: argparse.Namespace) -> None:
     check(trial.finish(), "lost")  # a job runs again if its worker could not report the end
 
 
-SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, locks_kills, queues_kills, queues_restarts]),
-              packages="applications")
+SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, libraries_events, locks_kills, queues_kills,
+                              queues_restarts]), packages="applications")
 
 
 def main() -> int:
     programs = LIBRARIES | LOCKS | QUEUES
     runner = Runner(SUITE)
     for option, choices in (("--programs", list(programs)), ("--routes", Deployment.routes),
-                            ("--settings", ["defaults", "retries"])):
+                            ("--settings", ["defaults", "retries"]), ("--events", list(EVENTS))):
         runner.add_argument(option, nargs="+", choices=choices, default=choices, help="default: all")
     for option, default, what in (("--kills", 10, "killed masters"), ("--restarts", 5, "rolling restarts"),
                                   ("--interval", 6, "seconds for which the group is whole between two faults")):
