@@ -65,6 +65,7 @@ EVENTS = {"kill": Event(killed), "planned": Event(handed_over), "frozen-master":
 class Outage(NamedTuple):
     seconds: float  # the longest time without a write that the group has kept
     is_over: bool  # whether the library wrote again while the event lasted
+    failed: int
     lost: int
 
     def __str__(self) -> str:
@@ -132,7 +133,8 @@ class Round:
         since = self.since[application]
         times = [since, *(at for number, at in application.acknowledged.items() if number in kept and at > since)]
         seconds = max((later - earlier for earlier, later in zip(times, times[1:]) if earlier < ended), default=0)
-        return Outage(seconds, application not in self.stuck, len(application.acknowledged.keys() - kept))
+        return Outage(seconds, application not in self.stuck, len(application.failed),
+                      len(application.acknowledged.keys() - kept))
 
     def run(self) -> dict[str, dict[str, Outage]]:
         """Returns the outages by column and by library. A cut has a second column, for programs that start in it."""
@@ -157,6 +159,13 @@ class Round:
                 for title, column in self.columns.items()}
 
 
+def print_table(title: str, table: dict[str, dict[str, Outage]], text_of: Callable[[Outage], str]) -> None:
+    print(f"{title:<24}", *(f"{column:>17}" for column in table))
+    for library in next(iter(table.values()), {}):
+        print(f"{library:<24}", *(f"{text_of(outages[library]):>17}" for outages in table.values()))
+    print()
+
+
 def run_events(group: Deployment, names: list[str], programs: dict[str, Program]) -> None:
     group.use_namespaces()
     group.deploy(TIMEOUT_MS)
@@ -168,10 +177,10 @@ def run_events(group: Deployment, names: list[str], programs: dict[str, Program]
             table |= one.run()
             faults += one.faults
     finally:
-        print(f"{'seconds without a write':<24}", *(f"{column:>17}" for column in table))
-        for library in programs:
-            print(f"{library:<24}", *(f"{outages[library]!s:>17}" for outages in table.values()))
+        print_table("seconds without a write", table, str)
+        print_table("failed writes", table, lambda outage: str(outage.failed))
     faults += [f"{library}.{column} lost {outage.lost} writes" for column, outages in table.items()
-               for library, outage in outages.items() if outage.lost]
+               for library, outage in outages.items() if outage.lost and group.is_judged]
     assert not (faults and group.is_judged), ", ".join(faults)
-    print(*faults, sep="\n")
+    for fault in faults:
+        print(fault)
