@@ -41,9 +41,9 @@ def master_cannot_be_dialed(group: Hosts) -> None:
 def restarted_master_cannot_be_dialed(group: Hosts) -> None:
     """a master that restarts behind a firewall leaves the election to the others"""
     master, _ = form(group)
-    group.kill(master)
+    master.kill()
     with group.hub.filtering([f"-d {master.host} -p tcp --syn -j DROP"]):
-        group.start(master)
+        master.start()
         judge(group, master, b"acknowledged")
     await_spare(group)
 
