@@ -1,5 +1,7 @@
 #include "base/disk_reserve.h"
 
+#include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -11,6 +13,14 @@ uint64_t free_disk_of(int file) {
   struct statvfs file_stat {};
   return fstatvfs(file, &file_stat) == 0 ? uint64_t{file_stat.f_bavail} * file_stat.f_frsize
                                          : UINT64_MAX;
+}
+
+Descriptor copy_to_memory(int file, uint64_t size) {
+  Descriptor memory(memfd_create("snapshot", MFD_CLOEXEC));
+  for (off_t copied = 0; memory.is_open() && static_cast<uint64_t>(copied) < size;) {
+    if (sendfile(memory.get(), file, &copied, size - static_cast<uint64_t>(copied)) <= 0) return {};
+  }
+  return memory;
 }
 
 Status DiskReserve::admit(int file, uint64_t size, uint64_t more) const {

@@ -7,11 +7,16 @@
 #include <atomic>
 #include <cstdint>
 
+#include "base/descriptor.h"
 #include "base/result.h"
 
 namespace cobnut {
 
 uint64_t free_disk_of(int file);  // bytes; UINT64_MAX: unknown
+
+// Returns a file in memory with the first `size` bytes of `file`, for a temporary file that lacks
+// room. Writes to it append. It is not open if the copy has failed.
+Descriptor copy_to_memory(int file, uint64_t size);
 
 struct DiskReserve {
   uint64_t min_free_bytes = 0;               // 0: files may fill the disk

@@ -98,15 +98,28 @@ Status FileWriter::write_out(Bytes bytes) {
 
 Status FileWriter::write_piece(Bytes bytes) {
   const DiskWait::Scope waits(disk_wait_);
-  if (const Status room = reserve_.admit(file_, written_, bytes.size()); !room.ok()) {
+  if (const Status room = reserve_.admit(file_, written_, bytes.size());
+      !room.ok() && !move_to_memory()) {
     has_met_reserve_ = true;
     return failed("write", room.error());
   }
   if (form_.summed) sum_ = crc64(sum_, bytes);
-  if (!write_all(file_, bytes)) return failed("write");
+  while (!write_all(file_, bytes)) {
+    if ((errno != ENOSPC && errno != EDQUOT) || !move_to_memory()) return failed("write");
+  }
   written_ += bytes.size();
   if (written_ - sync_begun_ >= kSyncedAtOnce) begin_sync();
   return Ok{};
+}
+
+bool FileWriter::move_to_memory() {
+  if (!std::exchange(may_move_, false)) return false;
+  Descriptor memory = copy_to_memory(file_, written_);
+  if (!memory.is_open()) return false;
+  close(std::exchange(file_, memory.release()));
+  reserve_ = {};
+  log::info("replication", "the disk lacks room for the snapshot, so it is kept in memory");
+  return true;
 }
 
 // The disk gets the file in pieces, without a wait for them. If it got all of it at the end, every

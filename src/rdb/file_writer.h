@@ -32,6 +32,8 @@ class FileWriter {
   FileWriter& operator=(const FileWriter&) = delete;
 
   void keep_free(DiskReserve reserve) { reserve_ = reserve; }  // writes fail rather than take it
+  // A file without a name then moves to memory if its disk lacks room, and file() changes.
+  void allow_move_to_memory() { may_move_ = true; }
   bool has_met_reserve() const { return has_met_reserve_; }
   void note_waits_in(DiskWait& wait) { disk_wait_ = &wait; }  // Each write counts as a wait.
 
@@ -59,6 +61,7 @@ class FileWriter {
   Status failed(const char* what, const std::string& why) const;
   Status write_out(Bytes bytes);
   Status write_piece(Bytes bytes);
+  bool move_to_memory();
   void begin_sync();
   Status raise_version();
 
@@ -68,7 +71,7 @@ class FileWriter {
   Writer out_;
   DiskReserve reserve_;
   DiskWait* disk_wait_ = nullptr;
-  bool has_met_reserve_ = false;
+  bool has_met_reserve_ = false, may_move_ = false;
   uint64_t written_ = 0, sync_begun_ = 0;  // bytes
   uint64_t sum_ = 0;
   uint64_t keys_ = 0;

@@ -341,34 +341,22 @@ bool DumpSaver::has_room_in_memory() const {
 
 Result<std::unique_ptr<rdb::FileWriter>> DumpSaver::create_sync_file(const std::string& directory,
                                                                      const rdb::FileForm& form) {
-  if (std::exchange(snapshot_lacked_disk_, false) && has_room_in_memory()) {
-    log::info("replication", "the disk lacks room for the snapshot, so it is kept in memory");
-    return rdb::FileWriter::create_unnamed("", form);
-  }
   const DiskWait::Scope waits(&writer_.disk_wait());
   auto file = rdb::FileWriter::create_unnamed(directory, form);
   if (file.ok()) (*file)->keep_free(reserve_);
+  if (file.ok() && has_room_in_memory()) (*file)->allow_move_to_memory();
   if (!file.ok() && has_room_in_memory()) file = rdb::FileWriter::create_unnamed("", form);
   return file;
 }
 
 // It does not touch dump.rdb, nor what INFO tells of the last save. If it fails, its replicas try
-// again. After a lack of room on the disk, that attempt uses memory.
+// again.
 Status DumpSaver::write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapshot,
                                       const SyncSnapshot::Request& order,
                                       const std::string& directory, const rdb::FileForm& form) {
   auto file = create_sync_file(directory, form);
   RETURN_IF_ERROR(file);
-  Status written = fill_sync_file(**file, snapshot, order);
-  constexpr uint64_t kFullBytes = 1 << 20;
-  snapshot_lacked_disk_ =
-      !written.ok() && ((*file)->has_met_reserve() || free_disk_of((*file)->file()) < kFullBytes);
-  return written;
-}
-
-Status DumpSaver::fill_sync_file(rdb::FileWriter& writer,
-                                 const std::weak_ptr<SyncSnapshot>& snapshot,
-                                 const SyncSnapshot::Request& order) {
+  rdb::FileWriter& writer = **file;
   writer.note_waits_in(writer_.disk_wait());
   const auto grow = [&]() -> Status {
     if (ends_.load()) return Error{"the server stops"};

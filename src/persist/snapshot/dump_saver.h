@@ -84,8 +84,6 @@ class DumpSaver final : public Saver {
   Status write_sync_snapshot(const std::weak_ptr<SyncSnapshot>& snapshot,
                              const SyncSnapshot::Request& order, const std::string& directory,
                              const rdb::FileForm& form);
-  Status fill_sync_file(rdb::FileWriter& writer, const std::weak_ptr<SyncSnapshot>& snapshot,
-                        const SyncSnapshot::Request& order);
 
   Server& server_;
   SnapshotWriter writer_;
@@ -108,7 +106,6 @@ class DumpSaver final : public Saver {
   rdb::Origin origin_;
   DiskReserve reserve_;
   std::atomic<bool> has_met_reserve_{false};  // that is why the last BGSAVE has failed
-  bool snapshot_lacked_disk_ = false;         // that is why the last snapshot has failed
   int64_t snapshot_pause_ms_ = 0;             // after a failed snapshot; else 0
   int64_t stall_pause_ms_ = 0;                // after a BGSAVE that was given up; else 0
   // Monotonic times.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 namespace cobnut {
 
@@ -21,10 +22,17 @@ Result<size_t> SyncSnapshot::read(uint64_t at, char* to, size_t size) const {
                (got == 0 ? "it became shorter" : strerror(errno))};
 }
 
+// Other threads may be reading, so the number of the descriptor stays.
+bool SyncSnapshot::read_from(int file) {
+  if (file_.is_open()) return dup3(file, file_.get(), O_CLOEXEC) >= 0;
+  file_.reset(fcntl(file, F_DUPFD_CLOEXEC, 0));
+  return file_.is_open();
+}
+
 Status SyncSnapshot::grow(int file, uint64_t bytes) {
   if (bytes == bytes_.load()) return Ok{};
-  if (!file_.is_open()) file_.reset(fcntl(file, F_DUPFD_CLOEXEC, 0));
-  if (!file_.is_open()) return Error{std::string("cannot read its own file: ") + strerror(errno)};
+  if (std::exchange(source_, file) != file && !read_from(file))
+    return Error{std::string("cannot read its own file: ") + strerror(errno)};
   bytes_.store(bytes);
   if (on_change_) on_change_();
   return Ok{};

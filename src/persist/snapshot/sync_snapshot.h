@@ -43,14 +43,18 @@ class SyncSnapshot {
   Result<size_t> read(uint64_t at, char* to, size_t size) const;
 
   // -- the writing thread
-  Status grow(int file, uint64_t bytes);  // `bytes` is the new size. It duplicates `file`
+  // `bytes` is the new size. It duplicates `file`, which may be a longer copy of the last one.
+  Status grow(int file, uint64_t bytes);
 
   // Only the first call counts. Another thread makes it if the writing one hangs.
   void end(const Status& written);
 
  private:
+  bool read_from(int file);
+
   const std::function<void()> on_change_;
   Descriptor file_;  // is set before bytes_ grows, as problem_ before state_ changes
+  int source_ = -1;  // the writer's descriptor, of which file_ is a duplicate
   std::string problem_;
   std::atomic<bool> has_ended_{false};
   std::atomic<uint64_t> bytes_{0};

@@ -1,7 +1,6 @@
 #include "replication/replica/incoming_snapshot.h"
 
 #include <sys/mman.h>
-#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -83,12 +82,8 @@ Status IncomingSnapshot::write(Bytes bytes) {
 }
 
 bool IncomingSnapshot::move_to_memory() {
-  Descriptor memory(memfd_create("snapshot", MFD_CLOEXEC));
+  Descriptor memory = copy_to_memory(file_.get(), static_cast<uint64_t>(received_));
   if (!memory.is_open()) return false;
-  for (off_t copied = 0; copied < received_;) {
-    const auto left = static_cast<size_t>(received_ - copied);
-    if (sendfile(memory.get(), file_.get(), &copied, left) <= 0) return false;
-  }
   file_ = std::move(memory);
   reserve_ = {};
   log::info("replication",

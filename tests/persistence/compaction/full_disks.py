@@ -248,6 +248,7 @@ def check_full_sync(fixture: LogFixture, master: LogNode) -> None:
     replica = fixture.unlogged("--replicaof", f"{HOST} {master.port}")
     until("the replica has synced", replica.is_linked)
     assert digest(replica) == digest(master)
+    assert master.info("stats")["sync_full"] == "1", "redis-cli --rdb makes no second attempt"
 
 
 def test_garbage_yields_to_full_sync(fixture: LogFixture) -> None:

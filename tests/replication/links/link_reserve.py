@@ -20,12 +20,12 @@ def on_small_disk(fixture: LinkFixture, name: str, *flags: str) -> Linked:
 
 
 def test_reserve_of_master(fixture: LinkFixture) -> None:
-    """A snapshot that does not fit refuses no write, and its next attempt uses memory."""
+    """A snapshot that does not fit refuses no write, and moves to memory."""
     master, replica = on_small_disk(fixture, "master"), fixture.start("replica")
     write(master, VALUES)
     replica.order("REPLICAOF", HOST, master.port)
     replica.await_link()
-    assert RESERVE in master.log() and "are refused" not in master.log()
+    assert "kept in memory" in master.log() and "are refused" not in master.log()
     assert digest(replica) == digest(master)
 
 
