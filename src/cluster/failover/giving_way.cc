@@ -23,11 +23,11 @@ struct Impairment {
 };
 
 // Returns the status of another member that still follows this master, or nullptr. A member that
-// cannot dial sends no new status, but its reports still say that it is ready.
+// cannot dial this one sends no new status. The last one counts, unless its logins fail.
 const BackupMessage* status_of_follower(const BusContext& bus, const NodeId& id) {
   const Peer* const peer = id != bus.myself().id ? peer_with(bus, id) : nullptr;
-  const bool is_ready = peer != nullptr && peer->answers && peer->report.is_ready;
-  const BackupMessage* const status = is_ready ? last_status(bus, id) : fresh_status(bus, id);
+  const bool is_sound = peer != nullptr && peer->answers && !peer->report.lacks_login;
+  const BackupMessage* const status = is_sound ? last_status(bus, id) : fresh_status(bus, id);
   const bool follows = status != nullptr && status->role == BackupMessage::Role::kReplica &&
                        status->promise <= bus.copy.term;
   return follows ? status : nullptr;
