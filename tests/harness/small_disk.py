@@ -55,6 +55,11 @@ class SmallDisk:
     def fill(self, leaving: int = 0) -> None:
         """Takes the free space in one step, as another program could. `filler.unlink()` gives it back."""
         with self.filler.open("ab") as file:
-            while (size := self.free() - leaving) > 0:
+            def take(size: int) -> bool:
                 with contextlib.suppress(OSError):  # the server has written meanwhile
-                    return os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, size)
+                    os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, size)
+                    return True
+                return False
+
+            while (size := self.free() - leaving) > 0 and not take(size):
+                take(size // 2)  # On a busy machine, the server would interrupt each long step.
