@@ -21,7 +21,6 @@ enum class PauseReason : uint8_t {
   kSaverBehind,        // too many old values wait for the disk during BGSAVE or a full sync
   kFailover,           // a replica catches up before FAILOVER ends, or before this server stops
   kClusterFailover,    // a replica catches up before CLUSTER FAILOVER ends
-  kHandoverAhead,      // the workers of queues record their last jobs before that pause
   kEvictionBehind,     // clients write faster than eviction or the tier frees memory
   kMapBehind,          // a map has outgrown its max-size, since the tier is too slow
   kIndexBehind,        // too many changes wait in the queue of a search index

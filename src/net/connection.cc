@@ -140,9 +140,9 @@ bool Connection::done() const {
 // A client may send a pipeline and leave without reading. Redis runs all that it has received, so
 // a wait for a shard, a value or back-pressure must not cut the pipeline short.
 bool Connection::outlives_peer() const {
-  constexpr PauseSet kPauses = {PauseReason::kClientPause,     PauseReason::kFailover,
-                                PauseReason::kClusterFailover, PauseReason::kHandoverAhead,
-                                PauseReason::kClosedSlots,     PauseReason::kLeaseLapsed};
+  constexpr PauseSet kPauses = {PauseReason::kClientPause, PauseReason::kFailover,
+                                PauseReason::kClusterFailover, PauseReason::kClosedSlots,
+                                PauseReason::kLeaseLapsed};
   if (closing) return false;
   if (state() == State::kPostponed) return !thread().home().server.pauses.now().has_any_of(kPauses);
   return state() == State::kReady || state() == State::kDeferred;

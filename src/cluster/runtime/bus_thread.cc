@@ -20,7 +20,6 @@ constexpr std::chrono::milliseconds kPoll{1};
 // delays it.
 constexpr int64_t kHandoverSlackMs = 1000;
 constexpr int64_t kSavePatienceMsMin = 500;
-constexpr int64_t kPopsStopEarlierMs = 200;
 
 void write_log(const action::Log& line) {
   const auto write = line.level == log::Level::kDebug     ? log::debug
@@ -320,8 +319,7 @@ void BusThread::tick(int64_t now_ms) {
   if (copy_.has_new_tokens()) post_job([this](Effects*) { copy_.write_tokens(); });
   sockets_.tick();
   for (input::LookedUp& found : lookups_.take_results()) state_.step(std::move(found));
-  if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) order_pause(0);
-  if (pops_wait_until_ms_ != 0 && now_ms >= pops_wait_until_ms_) pause_writes(true);
+  if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
 }
 
 void BusThread::look_at_member(input::Tick& info, int64_t now_ms) {
@@ -405,7 +403,7 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
     has_set_serving_.store(true);
   }
-  if (actions.pause_writes_until_ms) order_pause(*actions.pause_writes_until_ms);
+  if (actions.pause_writes_until_ms) pause_writes(*actions.pause_writes_until_ms);
   if (const Status begun =
           actions.slot_export ? slot_migrator_.start({*actions.slot_export}) : Ok{};
       !begun.ok())
@@ -427,32 +425,16 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   }
 }
 
-bool BusThread::serves_job_queues() const {
-  if (server_.cluster.group == nullptr || !group_.view()->is_master()) return false;
-  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kBus);
-  return !server_.options.current().pops_wait_for_backups;
-}
-
-// Pauses writes, or ends the pause if `until_ms` is 0. Celery records each job that it has popped
-// with a second write, and drops the job if that fails. So pops stop first.
-void BusThread::order_pause(int64_t until_ms) {
-  const bool was_paused = std::exchange(paused_until_ms_, until_ms) != 0;
-  if (!was_paused && until_ms == 0) return;
-  if (was_paused || !serves_job_queues()) return pause_writes(until_ms != 0);
-  pops_wait_until_ms_ = monotonic_clock_ms() + kPopsStopEarlierMs;
-  post_job([this](Effects*) { server_.pauses.begin(PauseReason::kHandoverAhead); });
-}
-
-// The offset is reported as final when no write runs any more, and the replication thread has read
-// the last one.
-void BusThread::pause_writes(bool pauses) {
-  pops_wait_until_ms_ = 0;
+// Pauses writes, or ends the pause if `until_ms` is 0. The offset is reported as final when no
+// write runs any more, and the replication thread has read the last one.
+void BusThread::pause_writes(int64_t until_ms) {
+  if (std::exchange(paused_until_ms_, until_ms) == 0 && until_ms == 0) return;
   const auto report = [this, pause = ++pauses_](int64_t offset) {
     post_call([this, pause, offset] {
       if (pause == pauses_) state_.step(input::WritesPaused{static_cast<uint64_t>(offset)});
     });
   };
-  post_job([this, report, pauses](Effects*) {
+  post_job([this, report, pauses = until_ms != 0](Effects*) {
     local_.pause_writes(pauses);
     if (pauses) replicator_.with_final_offset(report);
   });

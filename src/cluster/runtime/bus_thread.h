@@ -104,9 +104,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   Status save(const ClusterView& view);
   Status save_with_patience(const ClusterView& view);
   void tell_others(const Actions& actions, const Status& saved);
-  bool serves_job_queues() const;
-  void order_pause(int64_t until_ms);
-  void pause_writes(bool pauses);
+  void pause_writes(int64_t until_ms);
 
   Server& server_;
   replication::Replicator& replicator_;
@@ -139,9 +137,8 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   int64_t save_patience_ms_ = 0;
   bool ends_ = false;
   bool save_failed_ = false;
-  int64_t paused_until_ms_ = 0;     // when the pause of writes ends, or 0 if there is none
-  int64_t pops_wait_until_ms_ = 0;  // when that pause begins, while only pops wait
-  uint64_t pauses_ = 0;  // counts the pauses' beginnings and ends, to detect a stale offset
+  int64_t paused_until_ms_ = 0;  // when the pause of writes ends, or 0 if there is none
+  uint64_t pauses_ = 0;          // counts the pauses' beginnings and ends, to detect a stale offset
 };
 
 }  // namespace cobnut::cluster

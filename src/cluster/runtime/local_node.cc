@@ -151,7 +151,6 @@ void LocalNode::pause_writes(bool pauses) {
     shard->keyspace.leave_expiry_to_master(leaves_expiry_to_master);
   if (pauses) return server_.pauses.begin(PauseReason::kClusterFailover);
   server_.pauses.end(PauseReason::kClusterFailover);
-  server_.pauses.end(PauseReason::kHandoverAhead);
   server_.resume_clients();
 }
 

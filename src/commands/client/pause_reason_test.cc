@@ -69,7 +69,6 @@ bool lets_pass(PauseReason reason, const WriteCase& write) {
                                       PauseReason::kTargetBehind};
   const bool is_script =
       (std::string(write.before) + write.request).find("EVAL") != std::string::npos;
-  if (reason == PauseReason::kHandoverAhead) return true;
   if (reason == PauseReason::kSubscribersBehind)
     return write.stage != DispatchStage::kSolo || is_script;
   return write.stage == DispatchStage::kGranted && !is_script && kSpareGranted.has(reason);
@@ -108,18 +107,6 @@ TEST_CASE("wait reasons: each holds in every way to run a command, and then lets
       CHECK_EQ(fixture.settle(), passes ? "" : reply);
       CHECK(fixture.server.clients.blocked() == 0);
     }
-  }
-}
-
-TEST_CASE("wait reasons: before a handover, pops wait while other writes run") {
-  for (const char* pop : {"RPOP list", "BRPOP list 0"}) {
-    TestClients fixture(false);
-    set_reason(fixture, PauseReason::kHandoverAhead, true);
-    CHECK_EQ(fixture.send(1, "RPUSH list job"), "1: :1");
-    CHECK_EQ(fixture.send(2, pop), "");
-    CHECK_EQ(fixture.send(1, "LLEN list"), "1: :1");
-    set_reason(fixture, PauseReason::kHandoverAhead, false);
-    CHECK(fixture.settle().ends_with("job"));
   }
 }
 

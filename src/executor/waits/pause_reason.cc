@@ -38,8 +38,6 @@ bool needs_master(const PauseCandidate& w) {
          w.server.replication.is_replica.load();
 }
 
-bool may_take_job(const PauseCandidate& w) { return (w.flags & kPops) != 0; }
-
 bool may_need_memory(const PauseCandidate& w) {
   constexpr uint64_t kWritingScript = kMayYield | kMayReplicate;
   const bool may_promote = (w.flags & kWrite) && w.server.maps.tiered() != 0 &&
@@ -121,7 +119,6 @@ constexpr PauseRule kWaitRules[] = {
     {PauseReason::kSaverBehind, WaitKind::kDisk, may_write, kFromInput},
     {PauseReason::kFailover, WaitKind::kFailover, needs_master},
     {PauseReason::kClusterFailover, WaitKind::kFailover, may_write},
-    {PauseReason::kHandoverAhead, WaitKind::kFailover, may_take_job, kFromInput},
     {PauseReason::kEvictionBehind, WaitKind::kMemory, may_need_memory, kFromInput},
     {PauseReason::kMapBehind, WaitKind::kMemory, may_grow_tiered_map, kFromInput},
     {PauseReason::kIndexBehind, WaitKind::kIndex, may_feed_slow_index, kFromInput},
