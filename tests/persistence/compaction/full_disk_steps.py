@@ -88,6 +88,20 @@ def test_lists_grown_side_by_side(fixture: LogFixture) -> None:
     check_grown_side_by_side(fixture, 300, lambda key, _: ("RPUSH", key, VALUE))
 
 
+def test_useless_steps_keep_the_reserve(fixture: LogFixture) -> None:
+    """while too few of such values are deleted, no step uses up the room that the later ones will need"""
+    node, disk = with_own_files(fixture, 40 * MB, "--min-free-disk", 3 * RESERVE)
+    write_until_refused(node, lambda number: ("HSET", f"value:{number % 60}", number, VALUE))
+    for number in range(60):
+        node.order("DEL", f"value:{number}")
+        until("no compaction runs", lambda: node.info("persistence")["aof_rewrite_in_progress"] == "0")
+        if number % 10 == 9:  # A start makes an attempt at once.
+            check_restart(node)
+            until("no compaction runs", lambda: node.info("persistence")["aof_rewrite_in_progress"] == "0")
+            until("the reserve is free", lambda: disk.free() > 2.5 * RESERVE)
+    await_writes(node)
+
+
 def test_small_files_keep_the_format(fixture: LogFixture) -> None:
     """a small disk gets small files but no pieces, and large files return when it grows"""
     node, disk = with_own_files(fixture, 32 * MB, "--min-free-disk", 0)

@@ -27,12 +27,14 @@
 //       round copies only what fits, and runs only if it frees more than that.
 //   G10  A compaction that stops for lack of room gives its space back. Its kept files are deleted.
 //       Its copies in the stream lie between changes, so the same rounds reclaim the records that
-//       they replace. A log that does not count yet begins anew.
+//       they replace. A log that does not count yet begins anew. If clients take the disk below
+//       its reserve first, a compaction whose rest fits goes on, as G8 allows.
 //   G11  If the changed values do not fit at once, a compaction goes in steps. A step moves `from`
 //       only past the files whose changed values it copies. If it leaves `from` as it was, the
 //       marks of changed keys hold too. Its marks always begin in a later file than those before,
 //       which tells a start which step is the newest. A step empties whole files, so a small
-//       reserve on a small disk gets small files.
+//       reserve on a small disk gets small files. Steps begin only if the room lasts until they
+//       have freed more than they have copied.
 //   G12  If the reserve stops a snapshot, the rounds of G9 run although the disk is not low.
 #pragma once
 
@@ -215,7 +217,7 @@ class Compactor {
   uint32_t next_kept_ = 1;
   bool may_keep_ = true;            // G6
   int64_t previous_began_ms_ = 0;   // monotonic
-  bool is_disk_low_ = false;        // when the compaction began
+  bool is_disk_low_ = false;        // when the compaction began, or met the reserve
   uint64_t kept_free_ = 0;          // bytes that it leaves if it uses the reserve
   uint64_t needed_ = 0;             // the least room that lets it get on, in bytes
   uint64_t logged_needed_ = 0;      // the same, as the server log has last shown it

@@ -147,6 +147,8 @@ Compactor::RoomPlan Compactor::plan_within(uint64_t room, const Survey& seen,
   const bool has_garbage = garbage > tolerated + kGainBytesMin;
   plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;
   if (garbage <= shared_garbage + tolerated + kGainBytesMin) return plan;
+  if (!do_steps_pay(files.older, above(copies_max, bytes_of_marks(files.older.size()))))
+    return plan;
   // Clients that are still served keep half of the room, if that leaves enough for a step.
   std::optional<RoomPlan> step =
       is_disk_low_ ? std::nullopt : plan_step(seen, files, copies_max / 2);

@@ -65,7 +65,7 @@ uint32_t append_marks_of(LiveRecords& live_records, LogStream& stream) {
 class Compactor::Pace {
  public:
   // `planned`: the bytes that it expects to copy. A survey has none, and needs no room.
-  Pace(const Compactor& compactor, std::optional<uint64_t> planned)
+  Pace(Compactor& compactor, std::optional<uint64_t> planned)
       : compactor_(compactor),
         planned_(planned),
         began_ms_(monotonic_clock_ms()),
@@ -114,7 +114,23 @@ class Compactor::Pace {
     if (compactor_.room() > rest + margin) return;
     // A large frame takes space while it is written, and counts as waiting until its last byte.
     await_appended_frames();
+    if (compactor_.room() <= margin && goes_on()) follow_clients_into_reserve(margin);
     is_out_of_room_ |= compactor_.room() <= rest + margin;
+  }
+
+  // G10. Values that grow during the walk take it beyond its plan, up to the reserve. Its copies
+  // in the stream would not come back at once, so clients that go on writing are refused anyway.
+  void follow_clients_into_reserve(uint64_t margin) {
+    constexpr int64_t kPatienceMs = 1000;
+    if (compactor_.is_disk_low_ || written_by_others() == 0 ||
+        compactor_.walk_.counts().kept > margin)
+      return;
+    const int64_t until_ms = monotonic_clock_ms() + kPatienceMs;
+    while (goes_on() && !compactor_.writer_.read_disk().is_low() && monotonic_clock_ms() < until_ms)
+      std::this_thread::sleep_for(10 * kPollInterval);
+    const uint64_t most = *planned_ + written_by_others() + margin;
+    compactor_.decide_on_reserve(1);
+    compactor_.is_disk_low_ &= compactor_.room() + copied() > most;
   }
 
   // Waits until the frames so far are written, unless the disk is full or has failed.
@@ -156,7 +172,7 @@ class Compactor::Pace {
     return is_late(sizes);
   }
 
-  const Compactor& compactor_;
+  Compactor& compactor_;
   const std::optional<uint64_t> planned_;
   const int64_t began_ms_;
   const uint64_t appended_;

@@ -61,6 +61,18 @@ CompactionStep choose_step(std::span<const OlderFile> files, uint64_t cost_max) 
   return step;
 }
 
+bool do_steps_pay(std::span<const OlderFile> files, uint64_t cost_max) {
+  uint64_t cost = 0, freed = 0;
+  while (!files.empty() && freed <= cost) {
+    const CompactionStep step = choose_step(files.first(1), cost_max - (cost - freed));
+    if (step.passed == 0) return false;
+    cost += step.cost;
+    freed += step.freed;
+    files = files.subspan(1);
+  }
+  return true;
+}
+
 uint64_t file_bytes_for(uint64_t reserve, uint64_t disk_bytes, uint64_t marks_bytes) {
   constexpr uint64_t kFilesMax = 512;  // so a large disk keeps large files
   constexpr uint64_t kFileBytesMin = 64 << 10;

@@ -89,6 +89,15 @@ TEST_CASE("step: it copies nothing from a file that a backup shares") {
   CHECK(step.chosen.empty());
 }
 
+TEST_CASE("step: values that have outgrown their files pay only if the room lasts for all") {
+  const std::vector<OlderFile> files = {with_changes(1, 0, 1500), with_changes(2, 0, 1500),
+                                        older(3, 0, 5)};
+  CHECK(choose_step(files, 1999).passed == 1);
+  CHECK(!do_steps_pay(files, 1999));
+  CHECK(do_steps_pay(files, 2000));
+  CHECK(do_steps_pay(std::vector{with_changes(1, 0, 900), with_changes(2, 0, 9000)}, 900));
+}
+
 TEST_CASE("file size: it follows a small reserve only while the files and their marks are few") {
   constexpr uint64_t kMb = 1 << 20;
   CHECK(file_bytes_for(4 * kMb, 100 * kMb, 1024) == kMb);
