@@ -51,6 +51,7 @@ enum class Safeguard : uint8_t {
   kOldDirectory,     // a master that has forgotten its own term is not caught up
   kMasterCalls,      // a master that answers but never calls counts as missing
   kCalledMaster,     // a master that the others answer but never call gives way
+  kDeafMaster,       // a master that hears only the ACKs of its replicas gives way
   kPortProbes,       // the members report the ports for clients that they cannot reach
   kKeepsRoster,      // a master whose port seems blocked drops no replica
 };

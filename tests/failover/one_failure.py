@@ -224,6 +224,11 @@ def test_no_successor_is_a_risk(group: Group) -> None:
     await_risk(master, "replica-priority 0")
     group.replicas()[0].order("CONFIG", "SET", "replica-priority", 1)
     await_spare(group)
+    for member in master, group.replicas()[0]:
+        member.order("CONFIG", "SET", "min-replicas-to-write", 2)
+        await_risk(member, "min-replicas-to-write")
+        member.order("CONFIG", "SET", "min-replicas-to-write", 0)
+        await_spare(group)
     master.order("CONFIG", "SET", "backup-count", 2, "min-backup-count", 2)
     await_risk(master, "min-backup-count")
 

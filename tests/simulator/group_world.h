@@ -106,7 +106,7 @@ class GroupWorld : private Network {
   bool form_with_defaults();
   std::vector<size_t> replicas_with_data();
   void let_replicas_lag(size_t leader, size_t victim);
-  int64_t fail_for_good(size_t victim);
+  int64_t fail_for_good(size_t victim, int64_t kind);
   void judge_recovery(size_t victim, int64_t noticed_after_ms);
 
   struct Fate {

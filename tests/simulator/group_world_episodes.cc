@@ -63,6 +63,7 @@ void GroupWorld::cut_off_one_replica() {
   };
   has_writers_ = chance(2);
   allow_elections(false);
+  pass(kTimeoutMs / 2);  // The master hears of that.
   for (const size_t member : listed_)
     if (member != leader)
       cut_between(leader, member, (member == replica ? 10 : 2) * kTimeoutMs, Port::kBus);

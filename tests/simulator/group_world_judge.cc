@@ -11,6 +11,7 @@ namespace {
 constexpr int64_t kDefaultTimeoutMs = 3000, kSlackMs = 1000;
 constexpr int64_t kKnockMs = 200;        // The first probe of a port comes so much after a fault.
 constexpr int64_t kForGoodMs = 600'000;  // The run ends before.
+constexpr int64_t kDeaf = 12;  // This last kind of failure shows only while replication works.
 
 }  // namespace
 
@@ -44,8 +45,9 @@ std::string GroupWorld::survive_one_failure() {
   }
   const size_t leader = *master(), victim = chance(4) ? any_member() : leader;
   // With one replica the floor is 0, and the promise covers only a failure at this moment.
-  if (replicas.size() > 1) let_replicas_lag(leader, victim);
-  judge_recovery(victim, fail_for_good(victim));
+  const int64_t kind = random_below(kDeaf + 1);
+  if (replicas.size() > 1 && kind != kDeaf) let_replicas_lag(leader, victim);
+  judge_recovery(victim, fail_for_good(victim, kind));
   return verdict();
 }
 
@@ -68,12 +70,11 @@ void GroupWorld::let_replicas_lag(size_t leader, size_t victim) {
 }
 
 // Returns how long the group may take to notice the failure.
-int64_t GroupWorld::fail_for_good(size_t victim) {
+int64_t GroupWorld::fail_for_good(size_t victim, int64_t kind) {
   Machine& machine = (*this)[victim];
   const auto cut_off = [&](Port port) {
     for (const size_t member : listed_) cut_between(victim, member, kForGoodMs, port);
   };
-  const int64_t kind = random_below(12);
   say(victim, "Failure " + std::to_string(kind));
   switch (kind) {
     case 0:
@@ -100,6 +101,9 @@ int64_t GroupWorld::fail_for_good(size_t victim) {
       (kind == 9 ? machine.cannot_dial : machine.cannot_be_dialed) = true;
       if (kind == 11) cut_off(Port::kClients);
       break_links(victim);
+      break;
+    case kDeaf:
+      machine.is_deaf = true;
       break;
     case 4:
     case 5:

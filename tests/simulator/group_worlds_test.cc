@@ -107,6 +107,7 @@ TEST_CASE("failover group: the judge finds each weakened rule" * doctest::skip(!
       {&GroupWorld::survive_one_failure, kRelay, kOutage},
       {&GroupWorld::survive_one_failure, kMasterCalls, kOutage},
       {&GroupWorld::survive_one_failure, kCalledMaster, kOutage},
+      {&GroupWorld::survive_one_failure, kDeafMaster, kOutage},
       {&GroupWorld::survive_one_failure, kPortProbes, kOutage},
       {&GroupWorld::survive_one_failure, kKeepsRoster, kOutage},
       {&GroupWorld::let_fault_follow_role, kBackOff, "in circles"},

@@ -450,6 +450,7 @@ void Network::transmit(size_t machine, const action::Send& send) {
     REQUIRE_MESSAGE(before < sent.current_epoch, "a node votes twice in an epoch");
   }
   carry(machine, send.link, [this, bytes = send.bytes](size_t peer, LinkId peer_link) {
+    if (machines_[peer].is_deaf) return;
     BusMessage message;
     if (read_message(*bytes, &message) != ReadError::kNone) FAIL("a message cannot be read");
     machines_[peer].deliveries +=

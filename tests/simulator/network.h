@@ -76,6 +76,7 @@ struct Machine {
   std::string disk;  // nodes.conf
   bool has_broken_disk = false;
   bool cannot_dial = false, cannot_be_dialed = false;  // They concern new links of the bus.
+  bool is_deaf = false;      // Its links of the bus open, but no message reaches it.
   SilentPorts silent_ports;  // The probes of the other members of a failover group find these.
   int64_t blocked_until_ms = kForever;  // A group's world then ends the three faults above.
   int64_t clock_error_ms = 0;

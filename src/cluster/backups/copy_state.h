@@ -41,6 +41,7 @@ struct CopyState {
   NodeId resigned_master;  // This is the master before this one, if that has resigned.
   // This master was elected at this time only to pass its data on. It serves no client.
   int64_t relays_since_ms = kNever;
+  int64_t relay_ordered_ms = kNever;  // As such a relay, it last ordered a handover at this time.
   bool is_deposed() const { return deposed_ms != kNever; }
   bool is_relay() const { return relays_since_ms != kNever; }
 

@@ -77,6 +77,13 @@ bool asks_to_go(const BusContext& bus, const NodeId& copy) {
   return status != nullptr && status->wants_out;
 }
 
+// A new roster would make the relay's data newer than its successor's, which then could not win.
+bool relays_now(const BusContext& bus) {
+  constexpr int64_t kPauseFollowsMs = 100;
+  return bus.copy.is_relay() &&
+         (bus.paused_offset || bus.since(bus.copy.relay_ordered_ms) < kPauseFollowsMs);
+}
+
 std::string describe(const Roster& roster) {
   const CopyList& list = roster.lists.back();
   return "In-sync replica set " + std::to_string(roster.version.epoch) + "." +
@@ -164,7 +171,7 @@ void Leader::advance(BusContext& bus) {
   if (!copy.is_ruled) return;
   const Bytes reason = reason_to_be_elected(bus);
   if (!reason.empty()) return depose(bus, reason);
-  change_roster(bus);
+  if (!relays_now(bus)) change_roster(bus);
 }
 
 // All Cobnut masters hear of the roster, so that none votes for a replica that passes it over.

@@ -237,6 +237,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
   report.announced = settings.announced;
   report.lacks_login = lacks_login(bus);
   report.missed_ports = missed_ports(bus);
+  report.unreached = silent_members(bus);
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
   if (peers_agree(bus) && state.peers.back().is_listed) return report;
   for (const auto& node : bus.members.all())

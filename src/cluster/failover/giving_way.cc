@@ -2,9 +2,11 @@
 
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/failover/group_status.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/ports.h"
 #include "cluster/majority.h"
+#include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -15,11 +17,13 @@ constexpr int64_t kShortTermsMax = 4;  // The patience grows fourfold with each.
 constexpr int64_t kHandoverMs = 400;
 constexpr int64_t kStandAgainTurns = 3;
 constexpr int64_t kOrderAgainMs = 100;
+constexpr int64_t kDeafMsMin = 400;
 constexpr Bytes kOutOfReach = "cannot be reached by most members";
 
 struct Impairment {
   Bytes why;  // It is empty if the master can serve.
   int64_t patience_ms = 0;
+  bool lacks_lease = false;  // It serves nobody, and gets no status of its replicas.
 };
 
 // Returns the status of another member that still follows this master, or nullptr. A member that
@@ -53,12 +57,24 @@ bool are_most_replicas_silent(const BusContext& bus) {
          bus.replication.replicas_heard + majority;
 }
 
+// The small ACKs of the replicas arrive, but no message of the bus does, as when large packets are
+// lost. The others may still hear this master, and then they do not replace it.
+bool is_deaf_on_bus(const BusContext& bus) {
+  const size_t majority = majority_of(bus.copy.roster->lists.back().witnesses.size());
+  return bus.settings.keeps(Safeguard::kDeafMaster) &&
+         bus.replication.replicas_heard + 1 >= majority && lacks_majority(bus);
+}
+
 // The runtime has already waited before it reports a disk that hangs, or a busy shard.
 Impairment impairment_of(const BusContext& bus) {
   const Fitness fitness = bus.replication.fitness;
   if (fitness == Fitness::kRefusesWrites) return {describe_impairment(fitness), bus.timeout_ms()};
   if (is_impaired(fitness)) return {describe_impairment(fitness), 0};
   if (is_out_of_reach(bus)) return {kOutOfReach, 0};
+  if (is_deaf_on_bus(bus)) {  // It waits until replicas that have stopped count as silent.
+    return {"hears its replicas, but no majority on the bus",
+            kDeafMsMin + std::max<int64_t>(kReplicaSilenceMs - bus.timeout_ms() * 3 / 4, 0), true};
+  }
   if (fitness != Fitness::kFit) return {};
   if (has_blocked_port(bus)) return {describe_impairment(Fitness::kBlockedPort), 0};
   if (are_most_replicas_silent(bus)) {
@@ -89,6 +105,12 @@ bool can_be_replaced(const BusContext& bus) {
          std::ranges::any_of(fit, [&](const NodeId& id) { return may_lead(bus, id); });
 }
 
+bool may_replica_lead(const BusContext& bus) {
+  return std::ranges::any_of(
+      members_with_data(bus, bus.copy.roster->lists.back()),
+      [&](const NodeId& id) { return id != bus.myself().id && may_lead(bus, id); });
+}
+
 // Returns the best replica that has caught up and could serve, or nullptr.
 const Peer* fit_successor(const BusContext& bus, const NodeId& left_out) {
   const Peer* best = nullptr;
@@ -109,7 +131,8 @@ void tick_deposed(BusContext& bus) {
   if (is_out_of_reach(bus)) {
     if (!std::exchange(copy.has_resigned, true))
       bus.warn("This master " + std::string(kOutOfReach) + ", so it leaves the election to them");
-  } else if (copy.has_resigned && bus.since(copy.deposed_ms) >= kStandAgainTurns * turn_ms(bus)) {
+  } else if (copy.has_resigned && is_heard_by_most(bus) &&
+             bus.since(copy.deposed_ms) >= kStandAgainTurns * turn_ms(bus)) {
     bus.warn("No replica has taken over, so this master stands for election again");
     copy.has_resigned = false;
   }
@@ -140,11 +163,11 @@ const Peer* GivingWay::tick_relay(BusContext& bus) {
     bus.copy.relays_since_ms = kNever;
     return nullptr;
   }
-  if (bus.paused_offset || bus.since(ordered_ms_) < kOrderAgainMs) return nullptr;
+  if (bus.paused_offset || bus.since(bus.copy.relay_ordered_ms) < kOrderAgainMs) return nullptr;
   // A master that has just resigned may look fit, as when its port is blocked.
   const bool is_early = bus.since(bus.copy.relays_since_ms) < bus.timeout_ms();
   const Peer* const successor = fit_successor(bus, is_early ? bus.copy.resigned_master : NodeId());
-  if (successor != nullptr) ordered_ms_ = bus.now_ms;
+  if (successor != nullptr) bus.copy.relay_ordered_ms = bus.now_ms;
   return successor;
 }
 
@@ -157,7 +180,8 @@ const Peer* GivingWay::tick_impaired(BusContext& bus) {
   if (impaired_ms_ == kForever) impaired_ms_ = bus.now_ms;
   if (impaired_ms_ - term_began_ms_ >= kShortTermMs) short_terms_ = 0;
   if (began_ms_ == kForever) {
-    if (bus.since(impaired_ms_) < impairment.patience_ms || !can_be_replaced(bus)) return nullptr;
+    if (bus.since(impaired_ms_) < impairment.patience_ms) return nullptr;
+    if (!(impairment.lacks_lease ? may_replica_lead(bus) : can_be_replaced(bus))) return nullptr;
     if (must_back_off(bus, impairment.why)) return nullptr;
     bus.warn("This master " + std::string(impairment.why) + ", so it gives way to a replica");
     began_ms_ = bus.now_ms;

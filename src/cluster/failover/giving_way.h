@@ -24,7 +24,6 @@ class GivingWay {
   int64_t term_began_ms_ = kNever;
   int64_t impaired_ms_ = kForever;  // This master has been unable to serve since this time.
   int64_t began_ms_ = kForever;     // It began to give way at this time.
-  int64_t ordered_ms_ = kNever;     // It last ordered a handover as a relay at this time.
   // So many of this node's terms in a row have ended because it was impaired from early on.
   int64_t short_terms_ = 0;
   bool has_told_of_delay_ = false;

@@ -79,16 +79,6 @@ std::string describe_nodes(const BusContext& bus, const NodeIds& ids) {
   return text;
 }
 
-NodeIds silent_members(const BusContext& bus) {
-  NodeIds silent;
-  for (const auto& node : bus.members.others()) {
-    if (bus.failover.membership.members.any_names(node->id) &&
-        bus.since(node->answered_ping_ms) >= bus.timeout_ms())
-      silent.push_back(node->id);
-  }
-  return silent;
-}
-
 PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport& report) {
   const bool is_myself = peer.id == bus.myself().id;
   NodeAddress address = peer.address;
@@ -126,6 +116,16 @@ bool is_removed(const BusContext& bus) {
 
 bool is_outside_its_group(const BusContext& bus) {
   return bus.is_failover_group() && (!bus.failover.is_formed() || is_removed(bus));
+}
+
+NodeIds silent_members(const BusContext& bus) {
+  NodeIds silent;
+  for (const auto& node : bus.members.others()) {
+    if (bus.failover.membership.members.any_names(node->id) &&
+        bus.since(node->answered_ping_ms) >= bus.timeout_ms())
+      silent.push_back(node->id);
+  }
+  return silent;
 }
 
 bool lacks_majority(const BusContext& bus) {

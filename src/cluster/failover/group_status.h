@@ -14,6 +14,9 @@ bool is_removed(const BusContext& bus);
 // Returns true if this server has failover-peers, but has not joined a group yet or was removed.
 bool is_outside_its_group(const BusContext& bus);
 
+// Returns the other members that have not answered this node for a node timeout.
+NodeIds silent_members(const BusContext& bus);
+
 // Returns true if no majority of the members has answered this node for a node timeout.
 bool lacks_majority(const BusContext& bus);
 

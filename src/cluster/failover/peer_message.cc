@@ -14,7 +14,7 @@ namespace {
 
 constexpr Bytes kPeerModule("COBNUT\0\3", 8);
 constexpr size_t kPeerMessageBytesMax = 64 << 10;
-constexpr Bytes kMissedStart = "missed=";
+constexpr Bytes kMissedStart = "missed=", kUnreachedStart = "unreached=";
 
 constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
                                               &PeerReport::has_keys,
@@ -45,6 +45,8 @@ std::string write_report(const PeerReport& report) {
   text += " " + write_announcement(report.announced) + " " + std::string(kMissedStart);
   for (const auto& [id, ms] : report.missed_ports)
     text += id.text() + "=" + std::to_string(ms) + ",";
+  text += " " + std::string(kUnreachedStart);
+  for (const NodeId& id : report.unreached) text += id.text() + ",";
   return text;
 }
 
@@ -78,12 +80,23 @@ bool read_entries(Bytes text, std::map<NodeId, Seed>* entries) {
   return true;
 }
 
-// The word is optional, so a malformed entry is only left out.
+// Returns the rest of the word that has this start. It is optional, so its readers only leave out
+// a malformed entry.
+Bytes list_after(Bytes start, Bytes words) {
+  while (!words.empty() && !words.starts_with(start)) cut_field(&words, ' ');
+  return words.empty() ? words : cut_field(&words, ' ').substr(start.size());
+}
+
+NodeIds read_unreached(Bytes words) {
+  NodeIds unreached;
+  for (Bytes list = list_after(kUnreachedStart, words); !list.empty();)
+    if (const Bytes id = cut_field(&list, ','); is_node_id(id)) add_once(unreached, NodeId(id));
+  return unreached;
+}
+
 std::map<NodeId, int64_t> read_missed_ports(Bytes words) {
-  while (!words.empty() && !words.starts_with(kMissedStart)) cut_field(&words, ' ');
   std::map<NodeId, int64_t> missed;
-  if (words.empty()) return missed;
-  for (Bytes list = cut_field(&words, ' ').substr(kMissedStart.size()); !list.empty();) {
+  for (Bytes list = list_after(kMissedStart, words); !list.empty();) {
     const Bytes id = cut_field(&list, '=');
     const uint64_t ms = parse_uint(cut_field(&list, ',')).value_or(UINT64_MAX);
     if (is_node_id(id) && ms <= INT64_MAX) missed[NodeId(id)] = static_cast<int64_t>(ms);
@@ -117,6 +130,7 @@ std::optional<PeerReport> read_report(Bytes text) {
     return std::nullopt;
   report.announced = read_announcement(text);
   report.missed_ports = read_missed_ports(text);
+  report.unreached = read_unreached(text);
   return report;
 }
 

@@ -55,6 +55,7 @@ struct PeerReport {
   AnnouncedAddress announced;  // a further word (announcement.h)
   // Says for how many milliseconds the sender has missed a port of each node (ports.h).
   std::map<NodeId, int64_t> missed_ports;
+  NodeIds unreached;  // These members have not answered the sender for the node timeout.
 
   bool operator==(const PeerReport&) const = default;
 };

@@ -45,7 +45,8 @@ void fuzz(Bytes input) {
        .token = std::string(choices.id()),
        .fingerprints = {{"users", choices.below(65536)}},
        .entries = {{NodeId(choices.id()), {choices.flip() ? "::1" : "a.b", 1, 2}}},
-       .missed_ports = {{NodeId(choices.id()), choices.below(65536)}}}};
+       .missed_ports = {{NodeId(choices.id()), choices.below(65536)}},
+       .unreached = {NodeId(choices.id())}}};
   std::string data = write_peer_message(message);
   ASSERT(read_peer_message(data) == message);
   ASSERT(read_peer_message(data + " more") == message);  // A later version may add words.

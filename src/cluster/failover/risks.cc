@@ -10,6 +10,18 @@
 namespace cobnut::cluster {
 namespace {
 
+constexpr char kNeedsAll[] =
+    "Writes need every member with data, by min-backup-count or min-replicas-to-write";
+
+// Returns a member that answers this node, but not the peer. The two could not elect together.
+const Peer* hidden_from(const BusContext& bus, const Peer& peer) {
+  for (const NodeId& id : peer.report.unreached) {
+    const Peer* const other = id != bus.myself().head().id ? peer_with(bus, id) : nullptr;
+    if (other != nullptr && other->answers) return other;
+  }
+  return nullptr;
+}
+
 // Returns why a member would be of no help in a failover, or an empty text. A master's own
 // readiness does not matter, because its replicas decide it.
 std::string flaw_of_member(const BusContext& bus, const NodeId& id) {
@@ -23,7 +35,15 @@ std::string flaw_of_member(const BusContext& bus, const NodeId& id) {
   if (is_impaired(fitness)) return name + " " + std::string(describe_impairment(fitness));
   if (is_myself) return {};
   if (peer == nullptr || !peer->answers) return name + " does not answer";
-  return peer->report.is_ready || id == bus.myself().head().id ? "" : name + " is not in sync";
+  if (id == bus.myself().head().id) return {};
+  if (!peer->report.is_ready) return name + " is not in sync";
+  const Peer* const hidden = hidden_from(bus, *peer);
+  return hidden != nullptr ? name + " cannot reach " + hidden->label() : "";
+}
+
+// A master needs so many replicas for a write.
+size_t replicas_needed(const BusContext& bus, const CopyList& list) {
+  return std::max(floor_of(bus, list), static_cast<size_t>(bus.settings.min_replicas_to_write));
 }
 
 // Without any one member, the others must be a majority, enough copies for an election, and enough
@@ -44,8 +64,7 @@ std::string risk_of_list(const BusContext& bus, const CopyList& list) {
         std::ranges::count_if(ids, [&](const NodeId& id) { return contains(sound, id); }));
   };
   const NodeIds with_data = members_with_data(bus, list);
-  const size_t floor = floor_of(bus, list);
-  const bool keeps_floor = count_sound(with_data) > floor + 1;
+  const bool keeps_floor = count_sound(with_data) > replicas_needed(bus, list) + 1;
   const bool can_elect = sound.size() > majority_of(list.witnesses.size()) &&
                          count_sound(list.copies) > list.copies.size() - list.backups();
   const bool has_successor = std::ranges::any_of(with_data, [&](const NodeId& id) {
@@ -54,8 +73,7 @@ std::string risk_of_list(const BusContext& bus, const CopyList& list) {
   if (can_elect && keeps_floor && has_successor) return {};
   if (!flaws.empty()) return flaws;
   if (!can_elect) return "Too few members are in the in-sync replica set";
-  if (!keeps_floor)
-    return "Writes need every member with data, by min-backup-count or min-replicas-to-write";
+  if (!keeps_floor) return kNeedsAll;
   return "No replica may become the master, because each has replica-priority 0";
 }
 
@@ -64,6 +82,13 @@ std::string risk_of_roster(const BusContext& bus) {
   for (const CopyList& list : bus.copy.roster->lists)
     if (std::string risk = risk_of_list(bus, list); !risk.empty()) return risk;
   return {};
+}
+
+// Returns true if the options of this replica would let it take no write as the master's successor.
+bool would_need_all(const BusContext& bus) {
+  if (bus.copy.roster == nullptr || bus.settings.failover.only_votes) return false;
+  const CopyList& list = bus.copy.roster->lists.back();
+  return members_with_data(bus, list).size() <= replicas_needed(bus, list) + 1;
 }
 
 }  // namespace
@@ -76,6 +101,7 @@ std::string risk_of_group(const BusContext& bus, bool is_ready) {
   if (std::string logins = login_risk(bus); !logins.empty()) return logins;
   if (bus.myself().is_master()) return risk_of_roster(bus);
   if (!is_ready) return "This member is not in sync";
+  if (would_need_all(bus)) return kNeedsAll;
   const Peer& master = *peer_with(bus, bus.myself().head().id);
   if (master.answers && master.report.can_lose_one) return {};
   std::string risk = risk_of_roster(bus);

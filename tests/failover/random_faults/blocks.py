@@ -48,6 +48,24 @@ def restarted_master_cannot_be_dialed(group: Hosts) -> None:
     await_spare(group)
 
 
+def large_packets_miss_master(group: Hosts) -> None:
+    """a master gives way if the path to it drops large packets, although all its own arrive"""
+    master, _ = form(group)
+    with group.hub.filtering([f"-d {master.host} -m length --length 1400:65535 -j DROP"]):
+        judge(group, master, b"acknowledged")
+    await_spare(group)
+
+
+def cut_between_replicas_is_a_risk(group: Hosts) -> None:
+    """replicas that cannot reach each other could not elect, and every member says so"""
+    master, (one, other) = form(group)
+    with group.filtering(network.partition([one.name], [other.name]), DROPPED):
+        for member in group.members:
+            await_risk(member, "cannot reach" if member is master else "does not answer")
+        assert master.ask("SET", "key", "served") == b"OK"
+    await_spare(group)
+
+
 def replica_bus_port_is_blocked(group: Hosts) -> None:
     """a replica that nobody can dial is not ready, and the master stays"""
     master, (replica, _) = form(group)
@@ -142,6 +160,7 @@ def cut_off_master_closes_again(group: Hosts) -> None:
 
 
 SCENARIOS: list[Scenario] = [
-    master_cannot_dial, master_cannot_be_dialed, restarted_master_cannot_be_dialed, replica_bus_port_is_blocked,
-    master_port_is_blocked, master_port_refuses, port_is_blocked_beside_voter, replica_port_is_blocked,
-    one_forwarder_is_blocked, all_master_ports_are_blocked, probes_are_no_connections, cut_off_master_closes_again]
+    master_cannot_dial, master_cannot_be_dialed, restarted_master_cannot_be_dialed, large_packets_miss_master,
+    cut_between_replicas_is_a_risk, replica_bus_port_is_blocked, master_port_is_blocked, master_port_refuses,
+    port_is_blocked_beside_voter, replica_port_is_blocked, one_forwarder_is_blocked, all_master_ports_are_blocked,
+    probes_are_no_connections, cut_off_master_closes_again]
