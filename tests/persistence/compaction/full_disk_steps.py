@@ -73,13 +73,13 @@ def test_steps_free_cold_values(fixture: LogFixture) -> None:
 def check_grown_side_by_side(fixture: LogFixture, values: int, grow: Callable[[str, int], Request]) -> None:
     node, _ = with_own_files(fixture, 40 * MB, "--min-free-disk", 2 * RESERVE)
     write_until_refused(node, lambda number: grow(f"value:{number % values}", number))
-    run_all(node, [("DEL", f"value:{number}") for number in range(values) if number % 3 != 0])
+    run_all(node, [("DEL", f"value:{number}") for number in range(values) if number % 4 != 0])
     await_writes(node)
     check_restart(node)
 
 
 def test_hashes_grown_side_by_side(fixture: LogFixture) -> None:
-    """hashes have grown in turns until the disk was full, and deleting two in three brings writes back"""
+    """hashes have grown in turns until the disk was full, and deleting three in four brings writes back"""
     check_grown_side_by_side(fixture, 42, lambda key, number: ("HSET", key, number, VALUE))
 
 

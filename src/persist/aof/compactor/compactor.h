@@ -33,8 +33,8 @@
 //       only past the files whose changed values it copies. If it leaves `from` as it was, the
 //       marks of changed keys hold too. Its marks always begin in a later file than those before,
 //       which tells a start which step is the newest. A step empties whole files, so a small
-//       reserve on a small disk gets small files. Steps begin only if the room lasts until they
-//       have freed more than they have copied.
+//       reserve on a small disk gets small files. Steps go only as far as they gain room in the
+//       end.
 //   G12  If the reserve stops a snapshot, the rounds of G9 run although the disk is not low.
 #pragma once
 
@@ -189,7 +189,7 @@ class Compactor {
   FilesOnDisk files_on_disk(const Survey& seen) const;
   RoomPlan plan_within(uint64_t room, const Survey& seen, const FilesOnDisk& files,
                        bool reclaims) const;
-  std::optional<RoomPlan> plan_step(const Survey& seen, const FilesOnDisk& files,
+  std::optional<RoomPlan> plan_step(const Survey& seen, const FilesOnDisk& files, size_t files_max,
                                     uint64_t copies_max) const;
   Outcome reclaim(bool has_freed = false);
   void give_space_back(Outcome outcome);

@@ -147,25 +147,26 @@ Compactor::RoomPlan Compactor::plan_within(uint64_t room, const Survey& seen,
   const bool has_garbage = garbage > tolerated + kGainBytesMin;
   plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;
   if (garbage <= shared_garbage + tolerated + kGainBytesMin) return plan;
-  if (!do_steps_pay(files.older, above(copies_max, bytes_of_marks(files.older.size()))))
-    return plan;
+  const size_t worth =
+      files_worth_steps(files.older, above(copies_max, bytes_of_marks(files.older.size())));
   // Clients that are still served keep half of the room, if that leaves enough for a step.
   std::optional<RoomPlan> step =
-      is_disk_low_ ? std::nullopt : plan_step(seen, files, copies_max / 2);
-  if (!step) step = plan_step(seen, files, copies_max);
+      is_disk_low_ ? std::nullopt : plan_step(seen, files, worth, copies_max / 2);
+  if (!step) step = plan_step(seen, files, worth, copies_max);
   return step.value_or(plan);
 }
 
 // G11. Nothing: no step gets any further. REQUIRES: `seen` is a survey.
 std::optional<Compactor::RoomPlan> Compactor::plan_step(const Survey& seen,
-                                                        const FilesOnDisk& files,
+                                                        const FilesOnDisk& files, size_t files_max,
                                                         uint64_t copies_max) const {
   const std::vector<OlderFile>& older = files.older;
   uint64_t homeless = seen.unplaced;  // bytes of the values that have no location
   for (const OlderFile& file : older) homeless = above(homeless, file.changed);
   const uint64_t overhead = homeless + bytes_of_marks(older.size());
   if (overhead > copies_max) return std::nullopt;
-  CompactionStep step = choose_step(older, copies_max - overhead);
+  CompactionStep step =
+      choose_step(std::span(older).first(std::min(files_max, older.size())), copies_max - overhead);
   const bool gains = step.freed >= step.cost + overhead + kGainBytesMin;
   if (step.placed == 0 && !gains) return std::nullopt;
 
@@ -293,16 +294,15 @@ bool Compactor::is_due_for_snapshot() {
 
 // Whether the log needs a compaction, and will soon leave no room to copy its live data. It needs
 // one for its garbage, or for its growth: values that have grown side by side can later be copied
-// only all at once.
+// only all at once. They go on growing during that copy, so it begins with much more room.
 bool Compactor::is_last_chance() const {
   const DiskReading disk = writer_.last_disk_reading();
   const uint64_t bytes = server_.aof.bytes.load(), spare = above(disk.free, disk.reserve());
-  if (spare >= bytes * 3 / 2) return false;
+  if (spare >= bytes * 3) return false;
   const uint64_t living = estimate_living();
-  if (spare >= living * 3 / 2) return false;
   const uint64_t worth = std::max(living / 4, kGainBytesMin);
-  const bool has_grown = above(bytes, server_.aof.base_bytes.load()) >= worth;
-  return above(bytes, living) >= worth || (has_grown && spare >= room_needed_for(bytes));
+  if (spare >= bytes * 2) return above(bytes, server_.aof.base_bytes.load()) >= worth;
+  return spare < std::min(bytes, living) * 3 / 2 && above(bytes, living) >= worth;
 }
 
 }  // namespace cobnut::aof

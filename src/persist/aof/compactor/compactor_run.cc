@@ -219,7 +219,7 @@ Compactor::Outcome Compactor::generational_compaction(bool reclaims) {
 Compactor::Outcome Compactor::single_step(uint64_t bytes) {
   if (!survey()) return Outcome::kAborted;
   const Survey seen = *std::exchange(seen_, std::nullopt);
-  const std::optional<RoomPlan> plan = plan_step(seen, files_on_disk(seen), bytes);
+  const std::optional<RoomPlan> plan = plan_step(seen, files_on_disk(seen), SIZE_MAX, bytes);
   if (!plan) return Outcome::kNothingToFree;
   const Outcome outcome = copy_and_mark(seen, plan);
   return outcome == Outcome::kStepped ? Outcome::kEnded : outcome;

@@ -61,16 +61,17 @@ CompactionStep choose_step(std::span<const OlderFile> files, uint64_t cost_max) 
   return step;
 }
 
-bool do_steps_pay(std::span<const OlderFile> files, uint64_t cost_max) {
-  uint64_t cost = 0, freed = 0;
-  while (!files.empty() && freed <= cost) {
-    const CompactionStep step = choose_step(files.first(1), cost_max - (cost - freed));
-    if (step.passed == 0) return false;
-    cost += step.cost;
-    freed += step.freed;
-    files = files.subspan(1);
+size_t files_worth_steps(std::span<const OlderFile> files, uint64_t cost_max) {
+  size_t worth = 0;
+  uint64_t room = cost_max, most = cost_max;
+  for (size_t i = 0; i < files.size(); i++) {
+    const CompactionStep step = choose_step(files.subspan(i, 1), room);
+    if (step.passed == 0) break;
+    room = room - step.cost + step.freed;
+    if (room >= most) worth = i + 1;
+    most = std::max(most, room);
   }
-  return true;
+  return worth;
 }
 
 uint64_t file_bytes_for(uint64_t reserve, uint64_t disk_bytes, uint64_t marks_bytes) {

@@ -41,9 +41,9 @@ struct CompactionStep {
 // as much as it copies even without garbage. It stops at the first such file that is too dear.
 CompactionStep choose_step(std::span<const OlderFile> files, uint64_t cost_max);
 
-// Whether step after step gets to a point where they have freed more than they have copied.
-// The first may copy `cost_max`. If not, they would only use up the room.
-bool do_steps_pay(std::span<const OlderFile> files, uint64_t cost_max);
+// Returns after how many files one step after the other has gained the most room. The first step
+// may copy `cost_max`. Steps beyond these files would only use up room.
+size_t files_worth_steps(std::span<const OlderFile> files, uint64_t cost_max);
 
 // The size of files with which a step fits into `reserve`, when the log has filled `disk_bytes`.
 // One file and the marks of all files each get a quarter of it. The marks go first if both cannot,

@@ -93,9 +93,9 @@ TEST_CASE("step: values that have outgrown their files pay only if the room last
   const std::vector<OlderFile> files = {with_changes(1, 0, 1500), with_changes(2, 0, 1500),
                                         older(3, 0, 5)};
   CHECK(choose_step(files, 1999).passed == 1);
-  CHECK(!do_steps_pay(files, 1999));
-  CHECK(do_steps_pay(files, 2000));
-  CHECK(do_steps_pay(std::vector{with_changes(1, 0, 900), with_changes(2, 0, 9000)}, 900));
+  CHECK(files_worth_steps(files, 1999) == 0);
+  CHECK(files_worth_steps(files, 2000) == 3);
+  CHECK(files_worth_steps(std::vector{older(1, 0, 5), with_changes(2, 0, 1500)}, 900) == 1);
 }
 
 TEST_CASE("file size: it follows a small reserve only while the files and their marks are few") {
