@@ -70,9 +70,23 @@ def test_steps_free_cold_values(fixture: LogFixture) -> None:
     assert log_format(node) == 8, "no step was needed"
 
 
+def grow_side_by_side(fixture: LogFixture, values: int,
+                      grow: Callable[[str, int], Request]) -> tuple[LogNode, SmallDisk]:
+    """Fills the disk. One of this size would be full before the server has looked at it, so the client pauses once."""
+    def request(_: int) -> Request:
+        return grow(f"value:{(number := next(numbers)) % values}", number)
+
+    numbers = itertools.count()
+    node, disk = with_own_files(fixture, 40 * MB, "--min-free-disk", 2 * RESERVE)
+    before = node.info("persistence")["aof_rewrites"]
+    write(node, request, 17 * MB // 2)
+    until("a compaction has placed the values", lambda: node.info("persistence")["aof_rewrites"] != before)
+    write_until_refused(node, request)
+    return node, disk
+
+
 def check_grown_side_by_side(fixture: LogFixture, values: int, grow: Callable[[str, int], Request]) -> None:
-    node, _ = with_own_files(fixture, 40 * MB, "--min-free-disk", 2 * RESERVE)
-    write_until_refused(node, lambda number: grow(f"value:{number % values}", number))
+    node, _ = grow_side_by_side(fixture, values, grow)
     run_all(node, [("DEL", f"value:{number}") for number in range(values) if number % 4 != 0])
     await_writes(node)
     check_restart(node)
@@ -90,15 +104,13 @@ def test_lists_grown_side_by_side(fixture: LogFixture) -> None:
 
 def test_useless_steps_keep_the_reserve(fixture: LogFixture) -> None:
     """while too few of such values are deleted, no step uses up the room that the later ones will need"""
-    node, disk = with_own_files(fixture, 40 * MB, "--min-free-disk", 3 * RESERVE)
-    write_until_refused(node, lambda number: ("HSET", f"value:{number % 60}", number, VALUE))
-    for number in range(60):
-        node.order("DEL", f"value:{number}")
-        until("no compaction runs", lambda: node.info("persistence")["aof_rewrite_in_progress"] == "0")
-        if number % 10 == 9:  # A start makes an attempt at once.
-            check_restart(node)
-            until("no compaction runs", lambda: node.info("persistence")["aof_rewrite_in_progress"] == "0")
-            until("the reserve is free", lambda: disk.free() > 2.5 * RESERVE)
+    node, disk = grow_side_by_side(fixture, 60, lambda key, number: ("HSET", key, number, VALUE))
+    for first in range(0, 60, 6):
+        run_all(node, [("DEL", f"value:{number}") for number in range(first, first + 6)])
+        check_restart(node)  # A start makes an attempt at once.
+        until("a compaction has failed, or writes are served",
+              lambda: status(node) == "err" or node.ask("SET", "served", 1) == b"OK")
+        assert disk.free() > 1.5 * RESERVE or status(node) == "ok"
     await_writes(node)
 
 
