@@ -41,7 +41,7 @@ NodeIds fit_replicas(const BusContext& bus) {
   NodeIds replicas = members_with_data(bus, bus.copy.roster->lists.back());
   std::erase_if(replicas, [&](const NodeId& id) {
     const BackupMessage* const status = status_of_follower(bus, id);
-    return status == nullptr || status->fitness != Fitness::kFit;
+    return status == nullptr || status->fitness != Fitness::kFit || has_silent_port(bus, id);
   });
   return replicas;
 }

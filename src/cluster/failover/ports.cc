@@ -38,9 +38,9 @@ bool do_most_only_answer(const BusContext& bus, int64_t ms) {
   });
 }
 
-bool do_most_miss_own_ports(const BusContext& bus, int64_t ms) {
+bool do_most_miss_ports(const BusContext& bus, const NodeId& id, int64_t ms) {
   const auto misses = [&](const Peer& peer) {
-    const auto missed = peer.report.missed_ports.find(bus.myself().id);
+    const auto missed = peer.report.missed_ports.find(id);
     return peer.answers && missed != peer.report.missed_ports.end() && missed->second >= ms;
   };
   if (std::ranges::none_of(bus.failover.peers, misses) || !bus.failover.is_formed()) return false;
@@ -65,12 +65,16 @@ std::map<NodeId, int64_t> missed_ports(const BusContext& bus) {
 }
 
 bool has_blocked_port(const BusContext& bus) {
-  return do_most_miss_own_ports(bus, blocked_after_ms(bus));
+  return do_most_miss_ports(bus, bus.myself().id, blocked_after_ms(bus));
+}
+
+bool has_silent_port(const BusContext& bus, const NodeId& id) {
+  return do_most_miss_ports(bus, id, kReportedMsMin);
 }
 
 bool may_have_blocked_port(const BusContext& bus) {
-  return do_most_miss_own_ports(bus, kReportedMsMin) &&
-         !do_most_miss_own_ports(bus, blocked_after_ms(bus) + 2 * kNewsMs);
+  return has_silent_port(bus, bus.myself().id) &&
+         !do_most_miss_ports(bus, bus.myself().id, blocked_after_ms(bus) + 2 * kNewsMs);
 }
 
 bool is_out_of_reach(const BusContext& bus) {

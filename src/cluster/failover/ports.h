@@ -16,6 +16,9 @@ std::map<NodeId, int64_t> missed_ports(const BusContext& bus);
 // Returns true if a majority of the members have long missed a port of this node.
 bool has_blocked_port(const BusContext& bus);
 
+// Returns true if a majority report a port of this member as silent, however briefly.
+bool has_silent_port(const BusContext& bus, const NodeId& id);
+
 // Returns true from the first report of a majority that a port of this node is silent, until a
 // master should have given way for that.
 bool may_have_blocked_port(const BusContext& bus);

@@ -57,7 +57,8 @@ def min_replicas_raise_floor(group: Hosts) -> None:
 
 def no_floor(group: Hosts) -> None:
     """with min-backup-count 0 a master goes on alone, and says so"""
-    master, replicas = form(group, "--min-backup-count", 0, timeout_ms=PATIENT_MS)
+    # The cut also stops the probes of its port. It would keep the replicas, and give way after the node timeout.
+    master, replicas = form(group, "--min-backup-count", 0, "--failover-on-fault", "no", timeout_ms=PATIENT_MS)
     with without_replication(group, master, replicas):
         assert is_acknowledged(master, "alone")
     assert "This master goes on alone if its replicas are late" in master.log()

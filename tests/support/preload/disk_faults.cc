@@ -132,7 +132,8 @@ uint64_t free_on_small_disk() {
     const std::string link = "/proc/self/fd/" + std::to_string(fd);
     struct stat file {};
     if (stat(link.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) continue;
-    if (file.st_nlink == 0 || Target{.fd = fd}.path().ends_with(".rdb"))
+    const std::string path = Target{.fd = fd}.path();
+    if ((file.st_nlink == 0 && path.find("memfd:") == std::string::npos) || path.ends_with(".rdb"))
       largest = std::max(largest, file.st_size);
   }
   return static_cast<uint64_t>(std::max<off_t>((8 << 20) - largest, 0));
