@@ -13,7 +13,7 @@ partitions, FAILOVER. Each group has a seed, which chooses its shape and its fau
 In each round of `judge`, one member of a new group fails and never recovers. The seed chooses the fault, the shape and
 the victim. `fault_table` measures the master's faults beside Valkey. `no_false_alarm` has heavy load and no fault.
 
-    tests/run failover judge --judge-rounds 200 --seed 0 --jobs 8
+    tests/run failover judge --judge-rounds 200 --seed 0 --jobs 6
     tests/run failover fault_table --control /path/to/valkey-server --jobs 4
     tests/run failover no_false_alarm --minutes 60
 """

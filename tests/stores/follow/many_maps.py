@@ -16,6 +16,7 @@ def test_thirty_maps(fixture: FollowFixture) -> None:
 
     def sync(tables: list[str]) -> None:
         waiting = [fixture.begin(node, f"MAP.SYNC {table}:*") for table in tables]
+        until("all maps have answered", lambda: all(each.has_input() for each in waiting))
         assert [each.read() for each in waiting] == [b"OK"] * len(tables)
 
     def slots() -> list[str]:
