@@ -12,7 +12,7 @@ from tests.harness.failover_group import Group
 from tests.harness.marks import Scenario, entry, long
 from tests.harness.runner import Counts, positive
 
-from . import false_alarms, table
+from . import false_alarms, sidekiq, table
 from .control import Control
 from .faults import FAULTS
 from .machines import Machines
@@ -39,7 +39,7 @@ def no_false_alarm(group: Group, minutes: int) -> Counts:
     return false_alarms.endure(group, minutes)
 
 
-SCENARIOS: list[Scenario] = [judge, fault_table, no_false_alarm]
+SCENARIOS: list[Scenario] = [judge, fault_table, no_false_alarm, *sidekiq.SCENARIOS]
 
 
 def add_options(runner: Runner) -> None:
@@ -47,7 +47,7 @@ def add_options(runner: Runner) -> None:
     add("--judge-rounds", type=positive, default=2 * len(FAULTS), metavar="N", help="of judge; default: %(default)s")
     add("--faults", nargs="+", choices=list(FAULTS), default=list(FAULTS), metavar="FAULT",
         help=f"judge and fault_table leave out the rounds with other faults: {', '.join(FAULTS)}")
-    add("--control", metavar="PATH", help="a valkey-server 9, for fault_table")
+    add("--control", metavar="PATH", help="a valkey-server 9, for fault_table, sidekiq_backlog and sidekiq_kills")
     add("--table-rounds", type=positive, default=3, metavar="N", help="for each cell of fault_table; default: 3")
     add("--minutes", type=positive, default=2, metavar="N", help="of no_false_alarm; default: 2")
 
@@ -61,9 +61,14 @@ def cases_of(case: Case, options: argparse.Namespace) -> list[Case]:
     if case.scenario is judge:
         plans = map(plan_of, range(options.seed, options.seed + options.judge_rounds))
         return [played(plan, Machines, options.binary) for plan in plans if plan.fault in options.faults]
+    sides = [(Machines, options.binary)]
+    if options.control and case.scenario in (fault_table, *sidekiq.COMPARED):
+        sides.append((Control, programs.program_of(options.control)))
+    if case.scenario in sidekiq.SCENARIOS:
+        return [case._replace(title=f"{case.title} of {programs.version(binary)}",
+                              make_fixture=functools.partial(kind, binary)) for kind, binary in sides]
     if not options.control:
         return [case]
-    sides = [(Machines, options.binary), (Control, programs.program_of(options.control))]
     return [played(Plan(seed, fault, lag=lag), kind, binary, f"of {programs.version(binary)} ")
             for seed in range(options.seed, options.seed + options.table_rounds)
             for fault, lag in table.ROWS if fault in options.faults for kind, binary in sides]

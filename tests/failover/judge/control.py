@@ -5,14 +5,22 @@ import contextlib
 from collections.abc import Sequence
 
 from tests.harness import Server
+from tests.harness.backups.network import BUS
 from tests.harness.failover_group import GLANCE_SECONDS, MASTER_NAME, Member
 from tests.harness.sentinel import FAILOVER_TIMEOUT_MS, QUORUM, write_file
 
 from ..random_faults.clients import SENTINEL
-from .machines import Machines
+from .machines import Machine, Machines
+
+
+class ControlMachine(Machine):
+    def ports(self, kind: str) -> Sequence[int]:
+        """The Sentinels' links take the place of the bus."""
+        return [self.sentinel_port] if kind == BUS else [self.port]
 
 
 class Control(Machines):
+    member_type = ControlMachine
     ways = [SENTINEL]
 
     def __init__(self, binary: str, folder: str) -> None:
@@ -75,7 +83,8 @@ class Control(Machines):
         """The master, if both replicas follow it, and each Sentinel reaches all other processes."""
         master = self.agreed_master()
         links = [member.glance("replication").get("master_link_status") for member in self.members]
-        flags = [row[b"flags"] for member in self.members
+        flags = [row[b"flags"].removesuffix(b",master_down")  # a Sentinel's last vote outlasts the failover
+                 for member in self.members
                  for words in (["MASTERS"], ["REPLICAS", MASTER_NAME], ["SENTINELS", MASTER_NAME])
                  for row in self.rows_at(member, *words) if row.get(b"master-link-status") != b"err"]
         wanted = [b"master", b"slave", b"slave", b"sentinel", b"sentinel"] * len(self.members)

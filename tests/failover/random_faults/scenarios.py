@@ -1,26 +1,21 @@
-"""The scenarios in network namespaces. Three of them break the promise, to show that the checks can fail."""
+"""The scenarios in network namespaces. Two of them break the promise, to show that the checks can fail."""
 from __future__ import annotations
 
 import contextlib
-import shutil
 from collections.abc import Iterator
 
 from tests.harness import until
 from tests.harness.backups import network
 from tests.harness.backups.history import Loss, NotLinearizable
 from tests.harness.backups.transactions import Step
-from tests.harness.marks import Scenario, entry, long, needs
-from tests.harness.needs import Need
+from tests.harness.marks import Scenario, entry, long
 from tests.harness.runner import Counts
 
 from . import balancer, blocks, lags
 from .clients import LEDGERS, Clients, OwnPortCaller
 from .hosts import DROPPED, Hosts
 from .rounds import Plan, Rounds
-from .sidekiq import PARTITIONS, Outcome, Sidekiq
 from .store_rounds import StoreRounds
-
-SIDEKIQ = Need("Debian's ruby-sidekiq", lambda: shutil.which("sidekiq"), in_ci=False)
 
 
 @entry("--rounds 3 --seed 0 --timeout 2000", seconds=20)
@@ -85,25 +80,5 @@ def check_finds_stale_read(group: Hosts) -> None:
         clients.check()
 
 
-@long
-@needs(SIDEKIQ)
-def sidekiq_backlog(group: Hosts) -> Outcome:
-    """with pops-wait-for-backups no, partitions repeat Sidekiq's jobs instead of losing them"""
-    outcome = Sidekiq(group, "no").run()
-    # A reply is still dropped if the lease ends in the very turn of its pop.
-    assert outcome.lost <= PARTITIONS // 10, outcome
-    return outcome
-
-
-@long
-@needs(SIDEKIQ)
-def check_finds_lost_job(group: Hosts) -> Outcome:
-    """the check finds the jobs that the same partitions lose while pops wait for the replicas"""
-    outcome = Sidekiq(group, "yes").run()
-    assert outcome.lost > PARTITIONS // 10, outcome
-    return outcome
-
-
 SCENARIOS: list[Scenario] = [random_faults, random_faults_with_store, check_finds_lost_write, check_finds_stale_read,
-                             *lags.SCENARIOS, *blocks.SCENARIOS, balancer.haproxy, sidekiq_backlog,
-                             check_finds_lost_job]
+                             *lags.SCENARIOS, *blocks.SCENARIOS, balancer.haproxy]
