@@ -1,6 +1,5 @@
 import java.time.Duration;
-import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.LinkedHashSet;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisClient;
@@ -14,7 +13,8 @@ import redis.clients.jedis.providers.SentineledConnectionProvider;
 /** Appends numbers to a list with Jedis. */
 class JedisWriter extends Environment {
     static UnifiedJedis connect() {
-        Set<HostAndPort> addresses = ADDRESSES.stream().map(HostAndPort::from).collect(Collectors.toSet());
+        // Jedis asks the Sentinels in the order of this set.
+        var addresses = new LinkedHashSet<>(ADDRESSES.stream().map(HostAndPort::from).toList());
         var first = HostAndPort.from(ADDRESSES.get(0));
         var config = DefaultJedisClientConfig.builder().password(PASSWORD).build();
         if (RETRIES) {

@@ -76,6 +76,10 @@ class Application:
             self.worker_exits += 1
             self.start_worker()
 
+    def has_outcome(self) -> bool:
+        """Whether a write has been acknowledged or has failed, or the writer has ended."""
+        return bool(self.acknowledged or self.failed) or self.writer.poll() is not None
+
     def jobs_done(self) -> list[int]:
         return [int(line) for line in self.done_file.read_text(encoding="ascii").split()]
 

@@ -122,9 +122,13 @@ class Round:
         return list(self.since)
 
     def connect_anew(self, master: Member) -> None:
-        """The programs start one by one, because they would slow each other down."""
+        """The programs start one by one, because they would slow each other down.
+
+        A JVM can need longer than SHORT_SECONDS to start, so the patience begins with a program's first outcome.
+        """
         for library in self.programs:
             application = self.start(f"{self.name}-anew", library)
+            within(RECOVERY_SECONDS - self.patience_seconds, application.has_outcome, POLL_SECONDS)
             self.stuck += self.await_writes([application], master, self.patience_seconds)
             application.stop_writer()
 
