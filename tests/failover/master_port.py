@@ -57,7 +57,8 @@ def answer_after(port: int, preface: bytes, request: bytes, source: str = HOST) 
     with raw(port, preface, source) as connection, contextlib.suppress(ConnectionError):
         if connection.recv(1) == ACCEPTED:
             connection.sendall(request)
-            connection.shutdown(socket.SHUT_WR)
+            with contextlib.suppress(OSError):  # The member may have closed the connection.
+                connection.shutdown(socket.SHUT_WR)
             return rest_of(connection)
     return None
 

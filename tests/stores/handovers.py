@@ -9,6 +9,7 @@ from tests.harness.migrations.moves import await_end
 from tests.harness.migrations.one_slot import SLOT, TAG, atomically, begin_atomic, key_by_key, open_slot
 from tests.harness.requests import script
 from tests.harness.resp import is_error
+from tests.harness.slots import SLOTS
 
 QUIET_SECONDS = 0.3  # for which a test listens for what must not come
 PONG, VOTE, NO_TYPE, ALL_TYPES = 1, 6, -1, -2  # of messages on the bus
@@ -168,6 +169,7 @@ def test_migrate_times_out(fixture: StoreFixture) -> None:
     keys = [f"m:{TAG}evicted", f"m:{TAG}flushed"]
     source.order("MSET", keys[0], 1, keys[1], 1, f"plain{TAG}", 1)
     source.await_sent()
+    target.await_takeover(SLOTS - 1)
     open_slot(source, target)
     with fixture.paused(target):
         reply = source.ask("MIGRATE", HOST, target.port, "", 0, 500, "KEYS", *keys, f"plain{TAG}")

@@ -10,6 +10,7 @@ from tests.harness.marks import long
 from tests.harness.migrations.one_slot import TAG, atomically, key_by_key
 from tests.harness.needs import DIRECT_IO
 from tests.harness.requests import lines, script
+from tests.harness.slots import SLOTS
 
 GONE = "STORE *no longer exists*"
 ROUNDS = "STORE *cannot hold exactly*"
@@ -208,6 +209,7 @@ def test_new_columns_moved(fixture: StoreFixture, table: AnyTable) -> None:
     fixture.flags += ["--map", f"{MAP} {accounts(table, THROUGH)[MAP]}"]
     source, target = fixture.cluster([{}] * 2)
     assert source.ask("HGET", f"m:{TAG}", "bal") == b"500"
+    cast(StoreNode, target).await_takeover(SLOTS - 1)
     for migration in (atomically, key_by_key):
         # The target cannot tell a column that was NULL from one that was missing.
         table.sql("UPDATE accounts SET note = '5'")
