@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "base/clock.h"
 #include "tier/tier.h"
@@ -94,13 +95,14 @@ bool DiskReader::needs_disk(ValueLoad& load) {
 void DiskReader::submit_queued() {
   if (queued_.empty() || idle_.empty()) return;
   const int64_t now_us = monotonic_clock_us();
-  if (awaited() == 0) expires_us_ = now_us + tier_.settings.timeout_ms.load() * 1000;
+  const int64_t due_us = now_us + timeout_us() - grace_of(timeout_us());
+  if (awaited() == 0) expires_us_ = due_us;
 
   std::array<DiskRead*, ReadQueue::kDepth> reads;
   size_t count = 0;
   for (; !queued_.empty() && !idle_.empty(); queued_.pop_front(), idle_.pop_back()) {
     const DiskRead read = queued_.front()->read_;
-    *idle_.back() = {read, std::move(queued_.front()), now_us};
+    *idle_.back() = {read, std::move(queued_.front()), now_us, due_us};
     reads[count++] = idle_.back();
   }
   queue_->submit({reads.data(), count});
@@ -138,19 +140,22 @@ void DiskReader::retry_or_fail(LoadPointer load, int error) {
   load->end(tier_.note_failure(load->stub_, load->is_value_, error));
 }
 
+int64_t DiskReader::timeout_us() const { return tier_.settings.timeout_ms.load() * 1000; }
+
 // This thread may have been the slow one, so it first takes the answers that are there.
 void DiskReader::expire() {
   if (awaited() == 0) return;
   const int64_t now_us = monotonic_clock_us();
   if (now_us < expires_us_) return;
   reap();
-  const int64_t timeout_us = tier_.settings.timeout_ms.load() * 1000;
   const size_t abandoned_before = abandoned_;
-  expires_us_ = now_us + timeout_us;
-  for (const InFlightRead& flight : flights_) {
+  expires_us_ = now_us + timeout_us();
+  for (InFlightRead& flight : flights_) {
     if (flight.load == nullptr || flight.load->has_ended()) continue;
-    if (flight.began_us + timeout_us > now_us) {
-      expires_us_ = std::min(expires_us_, flight.began_us + timeout_us);
+    if (flight.due_us <= now_us && !std::exchange(flight.is_in_grace, true))
+      flight.due_us = now_us + grace_of(timeout_us());
+    if (flight.due_us > now_us) {
+      expires_us_ = std::min(expires_us_, flight.due_us);
       continue;
     }
     abandoned_++;

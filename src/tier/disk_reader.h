@@ -43,6 +43,8 @@ class DiskReader {
   struct InFlightRead : DiskRead {
     LoadPointer load;  // the disk may write to its buffer, even after its timeout
     int64_t began_us = 0;
+    int64_t due_us = 0;
+    bool is_in_grace = false;  // see grace_of()
   };
 
   void claim(std::span<const LoadPointer> loads);
@@ -53,6 +55,7 @@ class DiskReader {
   void complete(InFlightRead& flight, int64_t now_us);
   void retry_or_fail(LoadPointer load, int error);
   void expire();
+  int64_t timeout_us() const;
   size_t awaited() const { return flights_.size() - idle_.size() - abandoned_; }
 
   Tier& tier_;
@@ -61,7 +64,7 @@ class DiskReader {
   std::array<InFlightRead, ReadQueue::kDepth> flights_;
   std::vector<InFlightRead*> idle_;
   size_t abandoned_ = 0;              // flights that have timed out
-  int64_t expires_us_ = 0;            // monotonic: no flight times out before
+  int64_t expires_us_ = 0;            // monotonic: no flight is due before
   std::unique_ptr<ReadQueue> queue_;  // last, since it waits for the flights
 };
 

@@ -169,7 +169,11 @@ void SegmentWriter::note_transfer(int64_t began_ms) {
 
 bool SegmentWriter::has_timed_out() const {
   const int64_t since_ms = writing_since_ms_.load();
-  return since_ms != 0 && monotonic_clock_ms() - since_ms >= settings_.timeout_ms.load();
+  if (since_ms == 0) return false;
+  const int64_t now_ms = monotonic_clock_ms(), timeout_ms = settings_.timeout_ms.load();
+  if (now_ms - since_ms < timeout_ms - grace_of(timeout_ms)) return false;
+  if (found_late_ms_.load() < since_ms) found_late_ms_.store(now_ms);
+  return now_ms - found_late_ms_.load() >= grace_of(timeout_ms);
 }
 
 bool SegmentWriter::is_failing() const { return has_failed_.load() || has_timed_out(); }

@@ -94,8 +94,9 @@ class SegmentWriter {
   IoCounters& stats_;
 
   std::vector<std::atomic<uint16_t>> buffers_in_segments_;  // so that most reads take no mutex
-  std::atomic<int64_t> writing_since_ms_{0};    // monotonic, of the first attempt; 0: no write
-  std::atomic<int64_t> refused_ms_{INT64_MIN};  // monotonic
+  std::atomic<int64_t> writing_since_ms_{0};       // monotonic, of the first attempt; 0: no write
+  mutable std::atomic<int64_t> found_late_ms_{0};  // monotonic: the grace of a write began
+  std::atomic<int64_t> refused_ms_{INT64_MIN};     // monotonic
   std::atomic<bool> has_failed_{false}, expects_sweep_{false};
   std::atomic<size_t> memory_bytes_{0};
 

@@ -34,6 +34,10 @@ struct Tunables {
   std::atomic<Forced> forced{Forced::kNo};
 };
 
+// The last part of the timeout of a read or a write is its grace. It counts from the moment at which
+// a thread finds the transfer late, because the whole process may have been suspended until then.
+constexpr int64_t grace_of(int64_t timeout) { return timeout / 5; }
+
 struct alignas(64) IoCounters {
   // These count reads of values. The time runs from the submission until the answer is taken.
   std::atomic<uint64_t> reads{0}, read_bytes{0}, read_us{0};

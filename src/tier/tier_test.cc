@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <deque>
 #include <string>
 #include <thread>
@@ -268,6 +269,25 @@ TEST_CASE("tier: after a timeout reads fail at once, until a probe succeeds") {
   rig.disk->hangs_reads.store(false);
   rig.tier->probe();
   rig.check_all();
+}
+
+TEST_CASE("tier: a read or a write does not time out because the process was suspended") {
+  constexpr int64_t kTimeoutMs = 50;
+  Rig rig;
+  rig.put(40);
+  rig.disk->hangs_reads.store(true);
+  rig.disk->hangs_writes.store(true);
+  while (rig.put_next()) {
+  }
+  rig.tier->settings.timeout_ms.store(kTimeoutMs);
+  const auto group = rig.begin(*rig.reader, 0, 8);
+  std::this_thread::sleep_for(std::chrono::milliseconds(2 * kTimeoutMs));  // Nobody looks.
+  rig.reader->submit();
+  CHECK(!rig.tier->writer.is_failing());
+  rig.disk->hangs_reads.store(false);
+  rig.disk->hangs_writes.store(false);
+  Rig::finish(*rig.reader, *group);
+  for (const LoadPointer& load : group->loads()) CHECK(load->has_value());
 }
 
 TEST_CASE("tier: values stay in their buffers while writes hang or fail") {
