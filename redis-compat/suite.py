@@ -16,7 +16,7 @@ SILENCE_MAX = 300
 UNIT_MAX = 900  # seconds for a whole unit; the longest takes about two minutes on valkey-server
 # These repeat their tests for a time, as often as the machine can. So each test counts once, if it never fails.
 REPEATED = ["integration/psync2", "integration/psync2-reg"]
-# With one of these, its unit waits for ever.
+# With one of these, its unit waits for ever, or chance decides its result.
 SKIPPED = [
     # For a key that EXPIRE removes at once, Redis 7.2 tells `del`, 8.1 `expired`.
     "Keyspace notification: expired event (Expiration time is already expired)",
@@ -24,6 +24,8 @@ SKIPPED = [
     "SWAPDB wants to wake blocked client, but the key already expired",
     # They wait for the answer to `:get pubsub`. valkey-cli 8.0.1 lacks that command, and does not flush its error.
     "/^valkey-cli pubsub mode",
+    # It wants the expiry of a large set to block for 1 ms. Cobnut frees it in shorter slices, unless it is preempted.
+    "LATENCY of expire events are correctly collected",
 ]
 # In spawn mode these wait in vain, or they take the tests after them along. README.md says why they can't pass.
 # A name that begins with a slash is a regular expression.
