@@ -50,6 +50,7 @@ struct Client {
   std::string password_hash;  // the hash of the password of its last login, or empty
   std::string name;
   Names channels, patterns;
+  bool has_pinged = false;
   bool awaits_handover = false;
   bool is_closing = false;  // It runs nothing more, and is closed when it has its replies.
 

@@ -119,6 +119,7 @@ void cmd_hello(Call& call) {
 
 void cmd_ping(Call& call) {
   if (call.args.size() > 2) return reply_wrong_arity(call, "ping");
+  call.client.has_pinged = true;
   const bool has_text = call.args.size() == 2;
   if (call.client.is_in_subscriber_mode()) {
     call.reply.array(2);

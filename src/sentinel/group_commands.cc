@@ -82,17 +82,25 @@ void cmd_master(Call& call) {
     reply_one(call, instances_of(call.member.view(), Role::kMaster)[0]);
 }
 
+// Redisson, which begins with PING, notices a closed connection only after its timeout. After an
+// error it asks the next Sentinel at once.
+bool refuse_pinger_if_outside(Call& call) {
+  if (!call.client.has_pinged || !call.member.standing().is_outside()) return false;
+  call.reply.error("IDONTKNOW This member is not in a working group");
+  return true;
+}
+
 void cmd_replicas(Call& call) {
-  if (check_name(call)) reply_all(call, Role::kReplica);
+  if (check_name(call) && !refuse_pinger_if_outside(call)) reply_all(call, Role::kReplica);
 }
 
 void cmd_sentinels(Call& call) {
-  if (check_name(call)) reply_all(call, Role::kSentinel);
+  if (check_name(call) && !refuse_pinger_if_outside(call)) reply_all(call, Role::kSentinel);
 }
 
 void cmd_master_address(Call& call) {
   if (call.args[2] != call.member.settings().master_name) return call.reply.null_array();
-  if (turn_away_if_outside(call)) return;
+  if (refuse_pinger_if_outside(call) || turn_away_if_outside(call)) return;
   const PeerView* const master = call.member.view().master_peer();
   if (master == nullptr) return call.reply.null_array();
   const PeerView announced = as_announced(*master);

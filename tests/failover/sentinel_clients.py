@@ -65,6 +65,8 @@ def check_turns_away(member: Member) -> None:
     with member.connect_sentinel(WAIT_SECONDS) as probe:
         probe.expect("PING", "PONG")
         probe.expect(f"SENTINEL CKQUORUM {MASTER_NAME}", "NOQUORUM *")
+        for question in "GET-MASTER-ADDR-BY-NAME", "SENTINELS", "SLAVES":  # as Redisson asks, after its PING
+            probe.expect(f"SENTINEL {question} {MASTER_NAME}", "IDONTKNOW *")
 
 
 def test_outsider_turns_away(group: Group) -> None:
