@@ -122,6 +122,10 @@ struct AppendOnlyLogState {
   std::atomic<int64_t> compaction_took_s{-1};  // the last one; -1: there was none
   // The reserve of the disk has stopped a snapshot. The compactor resets this (G12).
   mutable std::atomic<bool> snapshot_lacked_room{false};
+  // Writers have waited for room on the disk since this monotonic time (W13). 0: they do not.
+  std::atomic<int64_t> holds_since_ms{0};
+
+  bool holds_writers() const { return holds_since_ms.load() != 0; }
 };
 
 }  // namespace cobnut

@@ -114,6 +114,47 @@ def test_useless_steps_keep_the_reserve(fixture: LogFixture) -> None:
     await_writes(node)
 
 
+@unsanitized
+def test_garbage_refuses_no_write(fixture: LogFixture) -> None:
+    """a client that overwrites its keys until the disk reaches its reserve waits for a compaction, and gets no error"""
+    node, _ = with_own_files(fixture, 24 * MB, "--auto-aof-rewrite-percentage", 0)
+    write(node, lambda number: as_string(number % 300), 60 * MB)
+    assert "writes wait for a compaction" in node.log() and "are refused" not in node.log()
+    check_restart(node)
+
+
+@unsanitized
+def test_burst_of_many_clients_refuses_no_write(fixture: LogFixture) -> None:
+    """the same for clients that together send more at once than the disk has room for"""
+    node, _ = with_own_files(fixture, 40 * MB, "--min-free-disk", 3 * RESERVE)
+    clients = [fixture.endings.enter_context(node.connect()) for _ in range(200)]
+    for _ in range(2):
+        node.order("CLIENT", "PAUSE", 60_000, "WRITE")
+        for number, client in enumerate(clients):
+            client.send_requests([("SET", f"key:{number % 10}", VALUE * 30)])
+        until("all requests wait", lambda: node.info("clients")["blocked_clients"] == str(len(clients)))
+        node.order("CLIENT", "UNPAUSE")
+        assert [client.read() for client in clients] == [b"OK"] * len(clients)
+    assert "are refused" not in node.log()
+    check_restart(node)
+
+
+@unsanitized
+def test_growth_beside_rewrites_refuses_no_write(fixture: LogFixture) -> None:
+    """the same for lists that grow and are trimmed as fast as rewrites copy them"""
+    def requests(number: int) -> list[Request]:
+        key = f"list:{number % 30}"
+        return [("RPUSH", key, *[VALUE] * 4), ("LTRIM", key, -16, -1)]
+
+    node, _ = with_own_files(fixture, 32 * MB, "--min-free-disk", 3 * RESERVE, "--auto-aof-rewrite-percentage", 0)
+    for _ in range(8):
+        run_all(node, [request for number in range(200) for request in requests(number)])
+        node.ask("BGREWRITEAOF")
+        run_all(node, [request for number in range(400) for request in requests(number)])
+    assert "are refused" not in node.log()
+    check_restart(node)
+
+
 def test_small_files_keep_the_format(fixture: LogFixture) -> None:
     """a small disk gets small files but no pieces, and large files return when it grows"""
     node, disk = with_own_files(fixture, 32 * MB, "--min-free-disk", 0)

@@ -12,6 +12,7 @@ from tests.harness.compactions import DEBUG
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.fixtures.log import LogFixture, LogNode
 from tests.harness.fixtures.maps import syncs_of
+from tests.harness.marks import unsanitized
 from tests.harness.server import Server
 from tests.harness.slots import SLOTS
 from tests.harness.small_disk import SmallDisk
@@ -252,6 +253,18 @@ def test_member_recovers(fixture: LogFixture) -> None:
     before = digest(master)
     assert restart_without_masters_log(group, master) is small
     assert digest(small) == before
+
+
+@unsanitized
+def test_member_waits_for_its_compaction(fixture: LogFixture) -> None:
+    """a member whose disk fills with garbage makes room at its reserve, and does not run into it"""
+    _, master, small, _ = group_with_small_member(fixture)
+    small.configure("auto-aof-rewrite-percentage", 0)
+    for _ in range(12):
+        send(master, [as_string(number) for number in range(KEPT)])
+    await_stored(master, small, replicas=2)
+    assert "writes wait for a compaction" in small.log() and "are refused" not in small.log()
+    assert digest(small) == digest(master)
 
 
 def test_member_dies_between_logs(fixture: LogFixture) -> None:

@@ -118,6 +118,7 @@ void Compactor::compact(bool was_asked, uint64_t request) {
   const int64_t began_ms = monotonic_clock_ms();
   aof.compaction_began_s.store(wall_clock_ms() / 1000);
   aof.copied_before.store(aof.copied.load());
+  const int64_t hold_ms = aof.holds_since_ms.load();
   decide_on_reserve(1);
   const bool is_full = was_asked || !trusts_locations();
   const uint64_t step_bytes = asked_step_bytes_.exchange(0);
@@ -133,6 +134,7 @@ void Compactor::compact(bool was_asked, uint64_t request) {
     note_shortage(was_asked);
     give_space_back(outcome);
   }
+  if (!was_asked) writer_.give_up_hold(hold_ms);
   const int64_t took_ms = monotonic_clock_ms() - began_ms;
   aof.compaction_took_s.store(took_ms / 1000);
   note_setback(outcome, was_asked, took_ms);

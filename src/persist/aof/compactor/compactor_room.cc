@@ -270,6 +270,7 @@ bool Compactor::is_over(const Setback& setback, const DiskReading& disk) const {
 
 // Nothing: the disk has no say, and the growth of the log decides.
 std::optional<bool> Compactor::is_due_for_room() {
+  if (server_.aof.holds_writers()) return true;
   const DiskReading disk = writer_.last_disk_reading();
   if (const std::optional<Setback> last = setback()) {
     if (!is_over(*last, disk)) return false;

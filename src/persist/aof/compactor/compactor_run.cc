@@ -119,7 +119,7 @@ class Compactor::Pace {
   }
 
   // G10. Values that grow during the walk take it beyond its plan, up to the reserve. Its copies
-  // in the stream would not come back at once, so clients that go on writing are refused anyway.
+  // in the stream would not come back at once, so clients that go on writing are held anyway (W13).
   void follow_clients_into_reserve(uint64_t margin) {
     constexpr int64_t kPatienceMs = 1000;
     if (compactor_.is_disk_low_ || written_by_others() == 0 ||
@@ -146,7 +146,8 @@ class Compactor::Pace {
   bool is_ahead() {
     const bool late = look();
     if (compactor_.stream_.waiting() > (late ? kWaitingMostWhenLate : kWaitingMost)) return true;
-    if (late || compactor_.walk_.is_urgent()) return false;
+    if (late || compactor_.walk_.is_urgent() || compactor_.server_.aof.holds_writers())
+      return false;
     if (compactor_.writer_.closed_files() > kClosedFilesMost) return true;
     if (compactor_.hurries_.load()) return false;
     const auto elapsed_ms = static_cast<uint64_t>(monotonic_clock_ms() - began_ms_) + 1;

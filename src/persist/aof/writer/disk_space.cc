@@ -18,6 +18,7 @@ namespace {
 constexpr uint64_t kBallastBytesMax = 2 << 20;
 constexpr uint64_t kBallastPartOfDisk = 16;  // on a smaller disk
 constexpr uint64_t kStatBlockBytes = 512;
+constexpr uint64_t kWaitingBytesMin = 64 << 10;
 
 uint64_t beyond(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, limit); }
 
@@ -39,6 +40,11 @@ DiskUse DiskReading::allowed() const {
 
 uint64_t DiskReading::room_for_changes() const {
   return std::min(beyond(free, min_free / 4), beyond(free + held, ballast * 3 / 2));
+}
+
+// While that much is written, as much may come again before the next reading.
+uint64_t DiskReading::room_for_waiting() const {
+  return std::max(beyond(free, reserve()) / 3 + reserve() / 8, kWaitingBytesMin);
 }
 
 uint64_t DiskReading::spare(uint64_t freed) const {

@@ -31,6 +31,7 @@ struct DiskReading {                                // in bytes
   uint64_t floor() const;  // pops leave so much for deletions, and for the marks of a compaction
   DiskUse allowed() const;
   uint64_t room_for_changes() const;  // after so many more bytes, only removals are allowed
+  uint64_t room_for_waiting() const;  // so many bytes of changes may wait in memory for this disk
   // The space above the reserve and the ballast, if `freed` bytes were deleted.
   uint64_t spare(uint64_t freed) const;
 };

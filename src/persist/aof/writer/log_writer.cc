@@ -127,6 +127,7 @@ bool LogWriter::run_round(int64_t* stop_by_ms) {
   if (is_off_) {
     drop_waiting();
     write_pending_off_mark();
+    if (server_.aof.holds_since_ms.exchange(0) != 0) resume_writes();
     if (is_suspended() && !stops) watch_suspended_log();
     if (!stops) idle(false);
     return !stops;
@@ -345,11 +346,17 @@ void LogWriter::publish_files() {
   published_.from = next_.from;
 }
 
+void LogWriter::limit_waiting() {
+  const uint64_t usual =
+      is_compaction_late_.load() ? kWaitingMaxInLateCompaction : StreamReader::kWaitingMax;
+  reader_.set_waiting_max(std::min(usual, room_for_waiting_.load()));
+}
+
 // Commands that write go on, if only to be refused.
 void LogWriter::resume_writes() {
   const bool refuses = server_.write_guards.has(WriteGuard::kLog);
   if (!server_.pauses.has(reader_.pause_reason())) return;
-  if (!reader_.has_caught_up() && !refuses) return;
+  if ((!reader_.has_caught_up() || server_.aof.holds_writers()) && !refuses) return;
   server_.pauses.end(reader_.pause_reason());
   server_.resume_clients();
 }
@@ -364,6 +371,7 @@ void LogWriter::sleep(int64_t ms) {
 void LogWriter::idle(bool worked) {
   if (disk_full_ || server_.aof.failed.load()) return sleep(kRetryMs);
   if (stops_.load()) return;
+  if (server_.aof.holds_writers()) return sleep(kNapMs);
   const bool quiet = monotonic_clock_ms() - worked_ms_ >= kQuietMs;
   const bool loops_write =
       std::exchange(others_wrote_, false) && !server_.aof.compaction_runs.load();

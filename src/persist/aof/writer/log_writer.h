@@ -38,6 +38,10 @@
 //       may promise that log's writes (I30). It stops applying changes instead. It suspends only a
 //       log that does not hold all keys yet, as after a full sync, for which nodes.conf promises
 //       nothing. So its old files are deleted only while it has newer keys in memory.
+//   W13  When the disk reaches its reserve, writers are held, and so is a replica's stream. The
+//       hold ends when there is room, when a compaction that began during it has failed to make
+//       room, or after kHoldMsMax. So garbage alone refuses no write.
+//   W14  Writers pause before the frames that wait could use up the reserve.
 #pragma once
 
 #include <atomic>
@@ -104,7 +108,8 @@ class LogWriter final : public Mailbox {
   // Complete files that are not synced yet. At kClosedFilesMax, replies to writes wait.
   size_t closed_files() const { return closed_files_.load(); }
   void set_late_compaction(bool late) {
-    reader_.set_waiting_max(late ? kWaitingMaxInLateCompaction : StreamReader::kWaitingMax);
+    is_compaction_late_.store(late);
+    limit_waiting();
   }
   void sync_soon();   // whatever the rule says
   void retry_soon();  // after a failure (W5)
@@ -150,12 +155,15 @@ class LogWriter final : public Mailbox {
   DiskReading last_disk_reading() const { return disk_.last(); }            // at most a second old
   // Meanwhile, commands that need space stay refused until twice the reserve is free (G9).
   void set_reclaiming(bool reclaims) { reclaims_.store(reclaims); }
+  // No compaction can make room for the writers that have been held since this time (W13).
+  void give_up_hold(int64_t since_ms);
   // Soon deletes the copies of a full compaction that was given up, if the log can do without their
   // files: it does not hold all keys yet, or the disk has failed.
   void give_up_copies();
 
  private:
   static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
+  static constexpr int64_t kHoldMsMax = 5000;
   // Files that are complete and not synced: 64 MiB. Then frames wait for the disk in memory.
   static constexpr size_t kClosedFilesMax = 8;
   enum class Turn : uint8_t { kKept, kLent };  // while the log's thread waits for the disk (W8)
@@ -190,6 +198,7 @@ class LogWriter final : public Mailbox {
   bool sync(Turn turn);
   bool sync_oldest_file(Turn turn);
   void publish_durable();
+  void limit_waiting();  // any thread
   void resume_writes();
   void publish_files();
   void idle(bool worked);
@@ -245,6 +254,8 @@ class LogWriter final : public Mailbox {
   void restart_unfinished_log();
   void check_free_space();
   void judge_disk(const DiskReading& disk);
+  bool hold_writers(DiskUse allowed);
+  bool is_hold_over() const;
   void tell_loops();
 
   // -- log_writer_suspension.cc
@@ -271,6 +282,9 @@ class LogWriter final : public Mailbox {
   std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
   DiskSpace disk_;
   std::atomic<bool> reclaims_{false};
+  std::atomic<bool> is_compaction_late_{false};
+  std::atomic<uint64_t> room_for_waiting_{DiskReading::kUnknown};  // W14
+  std::atomic<int64_t> futile_hold_ms_{0};  // the last argument of give_up_hold()
   std::atomic<size_t> closed_files_{0};
   std::atomic<DiskUse> allowed_{DiskUse::kGrow};
   // Changes after this position take the room of deletions (W11, W12).

@@ -14,6 +14,7 @@ namespace cobnut::aof {
 namespace {
 
 constexpr int64_t kLookEveryMs = 100;  // at the free space
+constexpr int64_t kLookInHoldEveryMs = 5;
 // It looks sooner when this part of the free space above the reserve, or else of all, is written.
 constexpr uint64_t kLookAfterPart = 16;
 constexpr uint64_t kLookAfterBytesMin = 16 << 10;
@@ -68,8 +69,9 @@ void LogWriter::disk_has_room() {
 }
 
 void LogWriter::check_free_space() {
+  const int64_t pause_ms = server_.aof.holds_writers() ? kLookInHoldEveryMs : kLookEveryMs;
   const bool is_due =
-      monotonic_clock_ms() - space_checked_ms_ >= kLookEveryMs || written_ >= checks_space_at_;
+      monotonic_clock_ms() - space_checked_ms_ >= pause_ms || written_ >= checks_space_at_;
   if (!is_due || !server_.aof.on.load()) return;
   // A disk that refuses writes may still report free space. It gets no ballast meanwhile.
   const uint64_t log_bytes = server_.aof.bytes.load();
@@ -80,6 +82,8 @@ void LogWriter::judge_disk(const DiskReading& disk) {
   space_checked_ms_ = monotonic_clock_ms();
   const uint64_t left = disk.is_low() ? disk.free : disk.free - disk.reserve();
   checks_space_at_ = written_ + std::max(left / kLookAfterPart, kLookAfterBytesMin);
+  room_for_waiting_.store(disk.room_for_waiting());
+  limit_waiting();
   // If the disk is low even without the log, then another log would not help.
   changes_until_.store(disk.spare(disk.log_bytes) > 0 ? written_ + disk.room_for_changes()
                                                       : UINT64_MAX);
@@ -87,6 +91,7 @@ void LogWriter::judge_disk(const DiskReading& disk) {
   if (reclaims_.load() && allowed_.load() != DiskUse::kGrow && disk.free < 2 * disk.reserve())
     allowed = std::min(allowed, DiskUse::kChange);
   if (is_suspended()) allowed = DiskUse::kPop;  // after a promotion, removals make the keys fit
+  if (hold_writers(allowed)) allowed = DiskUse::kGrow;
   if (allowed != allowed_.exchange(allowed) && !server_.aof.failed.load()) {
     log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
                  directory_->path().c_str(), static_cast<unsigned long long>(disk.free >> 20),
@@ -94,6 +99,34 @@ void LogWriter::judge_disk(const DiskReading& disk) {
   }
   server_.write_guards.set(WriteGuard::kLog,
                            allowed != DiskUse::kGrow || server_.aof.failed.load());
+}
+
+// W13. A disk that is far below its reserve at once was filled by another program. During a hold
+// the compaction itself may take it there.
+bool LogWriter::hold_writers(DiskUse allowed) {
+  AppendOnlyLogState& aof = server_.aof;
+  const bool is_newly_low = allowed != DiskUse::kGrow && allowed_.load() == DiskUse::kGrow;
+  const bool can_compact = !disk_full_ && !aof.failed.load() && is_whole();
+  const bool serves = server_.lifecycle.phase() == Phase::kServing;
+  if (!is_newly_low || !can_compact || !serves || is_hold_over()) {
+    aof.holds_since_ms.store(0);
+  } else if (!aof.holds_writers() && allowed == DiskUse::kChange) {
+    aof.holds_since_ms.store(monotonic_clock_ms());
+    server_.pauses.begin(reader_.pause_reason());
+    log::info("aof", "the disk is at min-free-disk, so writes wait for a compaction");
+  }
+  return aof.holds_writers();
+}
+
+bool LogWriter::is_hold_over() const {
+  const int64_t since_ms = server_.aof.holds_since_ms.load();
+  return since_ms != 0 &&
+         (since_ms == futile_hold_ms_.load() || monotonic_clock_ms() - since_ms >= kHoldMsMax);
+}
+
+void LogWriter::give_up_hold(int64_t since_ms) {
+  futile_hold_ms_.store(since_ms);
+  nudge();
 }
 
 std::string LogWriter::refusal(DiskUse use) const {
