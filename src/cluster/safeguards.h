@@ -54,6 +54,7 @@ enum class Safeguard : uint8_t {
   kDeafMaster,       // a master that hears only the ACKs of its replicas gives way
   kPortProbes,       // the members report the ports for clients that they cannot reach
   kKeepsRoster,      // a master whose port seems blocked drops no replica
+  kUnsteadyLink,     // a master whose link fails again and again gives way
 };
 
 }  // namespace cobnut::cluster

@@ -3,11 +3,14 @@ from __future__ import annotations
 
 import contextlib
 import os
+import time
 from collections.abc import Callable, Iterator
 
 from tests.harness import WAIT_SECONDS, Client, until
 from tests.harness.failover_group import BRISK_MS, MASTER_NAME, PATIENT_MS, Group, Member
-from tests.harness.preload import Disk, disk_switch
+from tests.harness.preload import SYNCS_HANG, Disk, disk_switch
+
+SLOW_SYNC_SECONDS = 6.5  # Replies usually wait for five seconds, and after ten a disk counts as hanging.
 
 
 def form_with_disks(group: Group, timeout_ms: int) -> dict[Member, Disk]:
@@ -89,3 +92,28 @@ def test_hung_disk_killed(group: Group) -> None:
     group.order("SET", "key", "new")
     old.start()
     await_value(group, b"new")
+
+
+def check_slow_syncs(group: Group, hits_master: bool) -> None:
+    disks = form_with_disks(group, PATIENT_MS)
+    for member in group.members:
+        member.configure("appendfsync", "always")
+    group.order("SET", "key", "synced")
+    master = group.await_whole()
+    with master.connect(WAIT_SECONDS) as writer:
+        with contextlib.ExitStack() as slow_disks:
+            for member in [master] if hits_master else group.replicas():
+                slow_disks.enter_context(disks[member].switch.at(SYNCS_HANG))
+            writer.send_requests([["SET", "key", "late"]])
+            time.sleep(SLOW_SYNC_SECONDS)
+        assert (reply := writer.read()) == b"OK", reply
+
+
+def test_slow_syncs_of_replicas(group: Group) -> None:
+    """a write is acknowledged although the disks of both replicas need more than five seconds for it"""
+    check_slow_syncs(group, hits_master=False)
+
+
+def test_slow_sync_of_master(group: Group) -> None:
+    """the same for the disk of the master"""
+    check_slow_syncs(group, hits_master=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import resource
 import shutil
 
 from tests.harness import WAIT_SECONDS, resp, until
@@ -102,6 +103,18 @@ def test_broken_disk_gives_way(group: Group) -> None:
         with contextlib.suppress(OSError):
             master.ask("SET", "other", "value")
         judge(group, master, b"acknowledged")
+    await_spare(group)
+
+
+def test_master_without_descriptors_gives_way(group: Group) -> None:
+    """a master that can accept no connection is replaced, and returns as a replica"""
+    group.form(timeout_ms=TIMEOUT_MS)
+    group.order("SET", "key", "acknowledged")
+    master = await_spare(group)
+    limits = resource.prlimit(master.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(master.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    judge(group, master, b"acknowledged")
+    resource.prlimit(master.pid, resource.RLIMIT_NOFILE, limits)
     await_spare(group)
 
 

@@ -49,6 +49,7 @@ class GroupWorld : private Network {
   // group_world_judge.cc has these, which also judge how soon the group serves again.
   std::string survive_one_failure();
   std::string return_with_old_directory();
+  std::string let_link_flap();
   std::string let_fault_follow_role();
   std::string elect_by_priority();
 

@@ -53,6 +53,7 @@ void GroupWorld::outlive_minority() {
 // The master is away for a while, during which no replica may run. Then it reaches all but one,
 // which still has the news that the master has failed.
 void GroupWorld::cut_off_one_replica() {
+  pass(8 * kTimeoutMs);  // A master may give way if it has had an earlier gap within this time.
   const size_t leader = *master(), replica = any_member();
   const uint64_t epoch = view(leader).current_epoch;
   const auto allow_elections = [this](bool allows) {

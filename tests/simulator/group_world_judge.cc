@@ -188,6 +188,32 @@ std::string GroupWorld::return_with_old_directory() {
   return verdict();
 }
 
+// The links of one member, or all links, fail again and again. Only a master whose own links fail
+// has to give way.
+std::string GroupWorld::let_link_flap() {
+  constexpr int kFlaps = 6, kFlapsToRecover = 4;
+  if (!form_with_defaults()) return verdict();
+  const size_t leader = *master(), victim = chance(3) ? any_member() : leader;
+  const bool hits_all = chance(4);
+  const int64_t down_ms = hits_all ? 1600 : 1600 + random_below(1300);
+  const int64_t up_ms = hits_all ? 1500 : 200 + random_below(1500);
+  for (int flap = 0; flap < kFlaps; flap++) {
+    for (const size_t one : listed_) {
+      for (const size_t other : listed_)
+        if (one != other && (hits_all || one == victim))
+          cut_between(one, other, down_ms, Port::kBoth);
+    }
+    const int64_t end_ms = now_ms() + down_ms + up_ms;
+    if (flap >= kFlapsToRecover && !hits_all && !takes_writes(down_ms))
+      fail("no client writes in time while a link flaps");
+    pass(std::max<int64_t>(end_ms - now_ms(), 0));
+  }
+  if ((hits_all || victim != leader) && master() != leader)
+    fail("the master gives way for a fault of others");
+  comes_to_rest();
+  return verdict();
+}
+
 // Whichever member leads refuses writes, as when all of their saves fail.
 std::string GroupWorld::let_fault_follow_role() {
   if (!form_with_defaults()) return verdict();

@@ -90,6 +90,10 @@ TEST_CASE("failover group: a master that returns with an old directory is replac
   tell_stories(&GroupWorld::return_with_old_directory, 1, kHasFewSlots ? 40 : 1);
 }
 
+TEST_CASE("failover group: only a master whose own link flaps gives way") {
+  tell_stories(&GroupWorld::let_link_flap, 1, kHasFewSlots ? 40 : 1);
+}
+
 TEST_CASE("failover group: a fault that follows the role causes few elections") {
   tell_stories(&GroupWorld::let_fault_follow_role, 1, kHasFewSlots ? 8 : 1);
 }
@@ -110,6 +114,7 @@ TEST_CASE("failover group: the judge finds each weakened rule" * doctest::skip(!
       {&GroupWorld::survive_one_failure, kDeafMaster, kOutage},
       {&GroupWorld::survive_one_failure, kPortProbes, kOutage},
       {&GroupWorld::survive_one_failure, kKeepsRoster, kOutage},
+      {&GroupWorld::let_link_flap, kUnsteadyLink, kOutage},
       {&GroupWorld::let_fault_follow_role, kBackOff, "in circles"},
       {&GroupWorld::return_with_old_directory, kFormerMaster, kOutage},
       {&GroupWorld::return_with_old_directory, kOldDirectory, "acknowledged write"}};
@@ -141,6 +146,11 @@ TEST_CASE("failover group: it goes wrong without each safeguard" * doctest::skip
 TEST_CASE("many single failures" * doctest::skip()) {
   tell_stories(&GroupWorld::survive_one_failure, number_in("SIMULATION_SEED", 1),
                number_in("SIMULATION_RUNS", 100'000));
+}
+
+TEST_CASE("many flapping links" * doctest::skip()) {
+  tell_stories(&GroupWorld::let_link_flap, number_in("SIMULATION_SEED", 1),
+               number_in("SIMULATION_RUNS", 10'000));
 }
 
 TEST_CASE("many old directories" * doctest::skip()) {

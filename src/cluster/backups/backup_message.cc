@@ -57,7 +57,7 @@ std::optional<BackupMessage> read_backup_message(Bytes data) {
   message.is_relay = (flags & kRelay) != 0;
   if (data.size() >= kFitnessBytes) {
     const auto fitness = static_cast<Fitness>(take_number(data, 1));
-    message.fitness = fitness <= Fitness::kBlockedPort ? fitness : Fitness::kUnknown;
+    message.fitness = fitness <= Fitness::kLacksDescriptors ? fitness : Fitness::kUnknown;
     message.priority = static_cast<uint32_t>(take_number(data, 4));
   }
   if (message.kind > BackupMessage::Kind::kStored || message.role > BackupMessage::Role::kDeposed ||

@@ -32,7 +32,7 @@ void fuzz(Bytes input) {
                                  .loads = choices.flip(),
                                  .has_resigned = choices.flip(),
                                  .is_relay = choices.flip(),
-                                 .fitness = static_cast<Fitness>(choices.below(7)),
+                                 .fitness = static_cast<Fitness>(choices.below(9)),
                                  .priority = static_cast<uint32_t>(number())};
   std::string data = write_backup_message(message);
   ASSERT(read_backup_message(data) == message);

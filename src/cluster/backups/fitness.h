@@ -17,6 +17,7 @@ enum class Fitness : uint8_t {
   kDiskHangs,
   kBusy,         // A command or a script has held a shard for longer than failover-on-busy.
   kBlockedPort,  // Most members cannot reach its `port` or its master-port.
+  kLacksDescriptors,
 };
 
 // A disk counts as hanging when it has made no progress for so long.
@@ -35,6 +36,8 @@ inline Bytes describe_impairment(Fitness fitness) {
       return "completes no write because its disk hangs";
     case Fitness::kBlockedPort:
       return "has a port or a master-port that most members cannot reach";
+    case Fitness::kLacksDescriptors:
+      return "cannot open a file or a connection for lack of file descriptors";
     default:
       return "is held up by a command or a script";
   }

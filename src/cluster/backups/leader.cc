@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/failover/link_gaps.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/state/voters.h"
 
@@ -12,6 +13,14 @@ namespace {
 constexpr int64_t kDropAfterMs = 2000;  // replicas report once a second when nothing happens
 constexpr int64_t kTellAgainMs = 250;
 constexpr size_t kWitnessesMin = 3;
+
+// Writes would wait for such a replica in each of its gaps. It stays if the floor needs it.
+void leave_out_unsteady(const BusContext& bus, CopyList& list) {
+  NodeIds steady = list.copies;
+  std::erase_if(steady, [&](const NodeId& id) { return is_unsteady_member(bus, id); });
+  if (steady.size() < list.copies.size() && steady.size() > floor_of(bus, list))
+    list.copies = std::move(steady);
+}
 
 // Returns the list that this master wants, with no copy but itself.
 CopyList list_without_replicas(const BusContext& bus) {
@@ -265,6 +274,7 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
   NodeIds former = last.copies;
   std::erase_if(former, must_go);
   std::erase_if(list.copies, must_go);
+  leave_out_unsteady(bus, list);
   raise_to_floor(bus, former, list);
   return list;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/failover/link_gaps.h"
 #include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
@@ -208,6 +209,11 @@ void Failover::conclude(BusContext& bus, const NodeIds& unheard) {
                                             : forming_.obstacle();
   tell_operator(bus, view.waits_for);
   bus.actions->group = std::make_shared<const GroupView>(std::move(view));
+  bus.actions->fitness[bus.myself().id] = own_fitness(bus);
+  for (const auto& node : bus.members.others()) {
+    if (const BackupMessage* const status = fresh_status(bus, node->id))
+      bus.actions->fitness[node->id] = status->fitness;
+  }
 }
 
 PeerReport Failover::own_report(const BusContext& bus) const {
@@ -238,6 +244,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
   report.lacks_login = lacks_login(bus);
   report.missed_ports = missed_ports(bus);
   report.unreached = silent_members(bus);
+  report.steady = steady_members(bus);
   if (data.fingerprints != nullptr) report.fingerprints = *data.fingerprints;
   if (peers_agree(bus) && state.peers.back().is_listed) return report;
   for (const auto& node : bus.members.all())

@@ -3,6 +3,7 @@
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/group_status.h"
+#include "cluster/failover/link_gaps.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/ports.h"
 #include "cluster/majority.h"
@@ -19,6 +20,7 @@ constexpr int64_t kStandAgainTurns = 3;
 constexpr int64_t kOrderAgainMs = 100;
 constexpr int64_t kDeafMsMin = 400;
 constexpr Bytes kOutOfReach = "cannot be reached by most members";
+constexpr Bytes kUnsteady = "loses its link to most members again and again";
 
 struct Impairment {
   Bytes why;  // It is empty if the master can serve.
@@ -68,9 +70,11 @@ bool is_deaf_on_bus(const BusContext& bus) {
 // The runtime has already waited before it reports a disk that hangs, or a busy shard.
 Impairment impairment_of(const BusContext& bus) {
   const Fitness fitness = bus.replication.fitness;
-  if (fitness == Fitness::kRefusesWrites) return {describe_impairment(fitness), bus.timeout_ms()};
+  if (fitness == Fitness::kRefusesWrites || fitness == Fitness::kLacksDescriptors)
+    return {describe_impairment(fitness), bus.timeout_ms()};
   if (is_impaired(fitness)) return {describe_impairment(fitness), 0};
   if (is_out_of_reach(bus)) return {kOutOfReach, 0};
+  if (has_unsteady_link(bus)) return {kUnsteady, 0, true};
   if (is_deaf_on_bus(bus)) {  // It waits until replicas that have stopped count as silent.
     return {"hears its replicas, but no majority on the bus",
             kDeafMsMin + std::max<int64_t>(kReplicaSilenceMs - bus.timeout_ms() * 3 / 4, 0), true};
@@ -111,6 +115,12 @@ bool may_replica_lead(const BusContext& bus) {
       [&](const NodeId& id) { return id != bus.myself().id && may_lead(bus, id); });
 }
 
+// Only a replica in the roster can succeed this master. In a gap no status says whether it is fit.
+bool may_give_way_soon(const BusContext& bus) {
+  if (may_have_unsteady_link(bus) && may_replica_lead(bus)) return true;
+  return (may_have_blocked_port(bus) || may_be_out_of_reach(bus)) && can_be_replaced(bus);
+}
+
 // Returns the best replica that has caught up and could serve, or nullptr.
 const Peer* fit_successor(const BusContext& bus, const NodeId& left_out) {
   const Peer* best = nullptr;
@@ -125,12 +135,20 @@ const Peer* fit_successor(const BusContext& bus, const NodeId& left_out) {
   return best;
 }
 
-// The answers to a candidate come on the links of the others. Without those it cannot win.
+// Returns why a deposed master should not stand for election, or an empty text. The answers to a
+// candidate come on the links of the others, so it cannot win if they cannot dial it.
+Bytes reason_not_to_stand(const BusContext& bus) {
+  if (is_out_of_reach(bus)) return kOutOfReach;
+  const bool is_unsteady =
+      bus.settings.failover.gives_way && has_unsteady_link(bus) && may_replica_lead(bus);
+  return is_unsteady ? kUnsteady : Bytes();
+}
+
 void tick_deposed(BusContext& bus) {
   CopyState& copy = bus.copy;
-  if (is_out_of_reach(bus)) {
+  if (const Bytes why = reason_not_to_stand(bus); !why.empty()) {
     if (!std::exchange(copy.has_resigned, true))
-      bus.warn("This master " + std::string(kOutOfReach) + ", so it leaves the election to them");
+      bus.warn("This master " + std::string(why) + ", so it leaves the election to them");
   } else if (copy.has_resigned && is_heard_by_most(bus) &&
              bus.since(copy.deposed_ms) >= kStandAgainTurns * turn_ms(bus)) {
     bus.warn("No replica has taken over, so this master stands for election again");
@@ -153,8 +171,7 @@ const Peer* GivingWay::tick(BusContext& bus) {
   const bool leads = bus.myself().has_slots() && copy.term != 0 && !copy.is_deposed();
   const bool is_on = bus.settings.failover.gives_way && bus.settings.keeps(Safeguard::kGivingWay);
   if (!leads || !is_on) return nullptr;
-  copy.keeps_roster = (may_have_blocked_port(bus) || may_be_out_of_reach(bus)) &&
-                      can_be_replaced(bus) && bus.settings.keeps(Safeguard::kKeepsRoster);
+  copy.keeps_roster = may_give_way_soon(bus) && bus.settings.keeps(Safeguard::kKeepsRoster);
   return tick_impaired(bus);
 }
 

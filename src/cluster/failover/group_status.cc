@@ -4,6 +4,7 @@
 
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/founder.h"
+#include "cluster/failover/link_gaps.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/ports.h"
@@ -56,6 +57,7 @@ NodeReadiness readiness_in_group(const BusContext& bus, GroupState state) {
   if (!bus.failover.membership.members.all_name(bus.myself().id)) return NodeReadiness::kJoining;
   if (state == GroupState::kNoMajority || bus.is_loading || is_cut_from_master(bus))
     return NodeReadiness::kSyncing;
+  if (!bus.myself().is_master() && has_unsteady_link(bus)) return NodeReadiness::kSyncing;
   const bool counts = bus.myself().is_master()
                           ? state == GroupState::kOk && bus.copy.has_settled
                           : bus.settings.failover.only_votes || counts_as_copy(bus);

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/failover/link_gaps.h"
 #include "cluster/state/links.h"
 #include "cluster/state/sending.h"
 
@@ -139,6 +140,7 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
       !peer->answers || peer->id != id || peer->master != master || peer->report != report;
   peer->answers = peer->was_tried = true;
   if (bus.since(peer->heard_ms) > kGapMs) peer->steady_ms = bus.now_ms;
+  note_gap(bus, *peer, report);
   peer->heard_ms = peer->attempt_ms;
   peer->id = id;
   peer->master = master;

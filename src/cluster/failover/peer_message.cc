@@ -14,7 +14,7 @@ namespace {
 
 constexpr Bytes kPeerModule("COBNUT\0\3", 8);
 constexpr size_t kPeerMessageBytesMax = 64 << 10;
-constexpr Bytes kMissedStart = "missed=", kUnreachedStart = "unreached=";
+constexpr Bytes kMissedStart = "missed=", kUnreachedStart = "unreached=", kSteadyStart = "steady=";
 
 constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
                                               &PeerReport::has_keys,
@@ -47,6 +47,8 @@ std::string write_report(const PeerReport& report) {
     text += id.text() + "=" + std::to_string(ms) + ",";
   text += " " + std::string(kUnreachedStart);
   for (const NodeId& id : report.unreached) text += id.text() + ",";
+  text += " " + std::string(kSteadyStart);
+  for (const NodeId& id : report.steady) text += id.text() + ",";
   return text;
 }
 
@@ -87,11 +89,11 @@ Bytes list_after(Bytes start, Bytes words) {
   return words.empty() ? words : cut_field(&words, ' ').substr(start.size());
 }
 
-NodeIds read_unreached(Bytes words) {
-  NodeIds unreached;
-  for (Bytes list = list_after(kUnreachedStart, words); !list.empty();)
-    if (const Bytes id = cut_field(&list, ','); is_node_id(id)) add_once(unreached, NodeId(id));
-  return unreached;
+NodeIds read_ids_after(Bytes start, Bytes words) {
+  NodeIds ids;
+  for (Bytes list = list_after(start, words); !list.empty();)
+    if (const Bytes id = cut_field(&list, ','); is_node_id(id)) add_once(ids, NodeId(id));
+  return ids;
 }
 
 std::map<NodeId, int64_t> read_missed_ports(Bytes words) {
@@ -130,7 +132,8 @@ std::optional<PeerReport> read_report(Bytes text) {
     return std::nullopt;
   report.announced = read_announcement(text);
   report.missed_ports = read_missed_ports(text);
-  report.unreached = read_unreached(text);
+  report.unreached = read_ids_after(kUnreachedStart, text);
+  report.steady = read_ids_after(kSteadyStart, text);
   return report;
 }
 

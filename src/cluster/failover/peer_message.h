@@ -56,6 +56,7 @@ struct PeerReport {
   // Says for how many milliseconds the sender has missed a port of each node (ports.h).
   std::map<NodeId, int64_t> missed_ports;
   NodeIds unreached;  // These members have not answered the sender for the node timeout.
+  NodeIds steady;     // These have answered it without a recent gap (link_gaps.h).
 
   bool operator==(const PeerReport&) const = default;
 };

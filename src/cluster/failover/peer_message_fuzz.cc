@@ -46,7 +46,8 @@ void fuzz(Bytes input) {
        .fingerprints = {{"users", choices.below(65536)}},
        .entries = {{NodeId(choices.id()), {choices.flip() ? "::1" : "a.b", 1, 2}}},
        .missed_ports = {{NodeId(choices.id()), choices.below(65536)}},
-       .unreached = {NodeId(choices.id())}}};
+       .unreached = {NodeId(choices.id())},
+       .steady = {NodeId(choices.id())}}};
   std::string data = write_peer_message(message);
   ASSERT(read_peer_message(data) == message);
   ASSERT(read_peer_message(data + " more") == message);  // A later version may add words.

@@ -351,8 +351,11 @@ Status BusThread::perform(const BusWork& work) {
 void BusThread::perform_at_once(const Actions& actions) {
   for (const action::Log& line : actions.logs) write_log(line);
   if (!actions.refusal.empty()) end_process(actions.refusal);
-  if (actions.group) group_.publish(actions.group);
-  if (actions.group) sockets_.follow_names(*actions.group);
+  if (actions.group) {
+    group_.publish(actions.group);
+    sockets_.follow_names(*actions.group);
+    copy_.set_fitness(actions.fitness, monotonic_clock_ms());
+  }
   if (actions.backups) server_.backups.set_stats(*actions.backups);
   if (actions.readiness) server_.cluster.readiness.store(*actions.readiness);
   if (actions.master_answer) replicator_.master_answered(*actions.master_answer);

@@ -1,7 +1,10 @@
 #include "cluster/runtime/fitness_watch.h"
 
+#include <sys/eventfd.h>
+
 #include <utility>
 
+#include "base/descriptor.h"
 #include "config/durations.h"
 #include "executor/locks/shard_guard.h"
 #include "server_state/disk_use.h"
@@ -11,8 +14,13 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kProbeEveryMs = 200;
+constexpr int64_t kLongHoldMs = 500;
 // After a longer gap between two looks, the whole process was suspended.
 constexpr int64_t kSuspendedMs = 1000;
+
+// Connections leave some descriptors to files. So this needs a lowered limit, or a machine whose
+// table of open files is full.
+bool lacks_descriptors() { return !Descriptor(eventfd(0, EFD_CLOEXEC)).is_open(); }
 
 }  // namespace
 
@@ -22,7 +30,8 @@ Fitness FitnessWatch::look(const CopyInfo& copy, int64_t now_ms) {
   const int64_t busy_ms = parse_duration_ms(server_.options.current().failover_on_busy).value_or(0);
   if (disk_hangs(copy, now_ms)) return Fitness::kDiskHangs;
   if (busy_ms > 0 && is_busy(busy_ms, now_ms)) return Fitness::kBusy;
-  if (refuses_writes()) return Fitness::kRefusesWrites;
+  if (lacks_descriptors()) return Fitness::kLacksDescriptors;
+  if (refuses_writes() || holds_writers_for_long(now_ms)) return Fitness::kRefusesWrites;
   return copy.stalls ? Fitness::kStalls : Fitness::kFit;
 }
 
@@ -30,6 +39,13 @@ bool FitnessWatch::refuses_writes() const {
   const WriteGuards& guards = server_.write_guards;
   return (guards.has(WriteGuard::kLog) && !server_.aof.log->refusal(DiskUse::kGrow).empty()) ||
          (guards.has(WriteGuard::kSaver) && server_.saving.saver->refuses_writes());
+}
+
+// A master's hold may end in a refusal, so it counts towards the node timeout.
+bool FitnessWatch::holds_writers_for_long(int64_t now_ms) const {
+  const int64_t since_ms = server_.aof.holds_since_ms.load();
+  return since_ms != 0 && now_ms - since_ms >= kLongHoldMs &&
+         !server_.replication.is_replica.load();
 }
 
 // Replies wait for the kernel. They wait for a sync only with appendfsync always, or for a roster.

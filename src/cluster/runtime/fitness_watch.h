@@ -25,6 +25,7 @@ class FitnessWatch {
 
  private:
   bool refuses_writes() const;
+  bool holds_writers_for_long(int64_t now_ms) const;
   bool disk_hangs(const CopyInfo& copy, int64_t now_ms);
   bool is_busy(int64_t limit_ms, int64_t now_ms);
 

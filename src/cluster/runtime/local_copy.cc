@@ -174,6 +174,16 @@ void LocalCopy::set_gate(const Gate& gate) {
   replicator_.update_soon();
 }
 
+void LocalCopy::set_fitness(const std::map<NodeId, Fitness>& members, int64_t now_ms) {
+  const MutexLock lock(mutex_);
+  std::erase_if(health_, [&](const auto& entry) { return !members.contains(entry.first); });
+  for (const auto& [id, fitness] : members) {
+    Health& health = health_[id];
+    health.is_fit = fitness == Fitness::kFit || fitness == Fitness::kStalls;
+    if (fitness == Fitness::kStalls) health.stalled_ms = now_ms;
+  }
+}
+
 void LocalCopy::close_gate() {
   const MutexLock lock(mutex_);
   first_gate_ = UINT64_MAX;
@@ -290,6 +300,7 @@ void LocalCopy::note_peer(const replication::LinkedCopy& copy, StreamPosition en
   Peer& peer = peers_.try_emplace(id, Peer{Lag(now_ms - kCaughtUpMs)}).first->second;
   peer.is_linked = true;
   peer.behind_bytes = copy.behind_bytes;
+  peer.heard_ms = copy.heard_ms;
   peer.worked_ms = copy.worked_ms;
   peer.token = is_node_id(report.token) ? report.token : "";
   const bool counts = term_ && term_->roster->has_backups();
@@ -360,9 +371,22 @@ int64_t LocalCopy::patience_ms(StreamPosition answered, int64_t now_ms) const {
   if (!fails_on_indeterminate_) return std::max(kIndeterminateAfterMs, node_timeout_ms_);
   for (const auto& [id, peer] : peers_) {
     const bool is_needed = peer.is_linked && term_->acks.of(id) <= answered;
-    if (is_needed && now_ms - peer.worked_ms < kIndeterminateAfterMs) return kProgressMsMax;
+    if (!is_needed) continue;
+    if (now_ms - peer.worked_ms < kIndeterminateAfterMs || is_only_slow(id, peer.heard_ms, now_ms))
+      return kProgressMsMax;
   }
-  return kIndeterminateAfterMs;
+  const NodeId& myself = term_->roster->master;
+  const bool awaits_own_disk = term_->acks.of(myself) <= answered;
+  return is_only_slow(myself, awaits_own_disk ? now_ms : 0, now_ms) ? kProgressMsMax
+                                                                    : kIndeterminateAfterMs;
+}
+
+// Returns true if a member of a group knows of no fault of its own, and its replication has lately
+// been heard or held up. Its disk or its machine is busy then.
+bool LocalCopy::is_only_slow(const NodeId& id, int64_t heard_ms, int64_t now_ms) const {
+  const auto member = health_.find(id);
+  if (member == health_.end() || !member->second.is_fit || gate_.epoch == 0) return false;
+  return now_ms - std::max(heard_ms, member->second.stalled_ms) < kIndeterminateAfterMs;
 }
 
 // Sets what happens to replies that the backups have not acknowledged. Returns whether it changed.

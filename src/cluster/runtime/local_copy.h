@@ -51,6 +51,7 @@ class LocalCopy final : public replication::BackupHooks {
   // -- for the bus thread
   void set_id(const std::string& id);
   void set_gate(const Gate& gate);
+  void set_fitness(const std::map<NodeId, Fitness>& members, int64_t now_ms);  // in a group
   void close_gate();  // closes it permanently, because the server stops
   CopyInfo info(int64_t now_ms);
   bool has_new_tokens();  // returns true once each time that write_tokens() is due
@@ -88,7 +89,12 @@ class LocalCopy final : public replication::BackupHooks {
     uint64_t behind_bytes = 0;
     std::string token;
     bool is_linked = false;
-    int64_t worked_ms = 0;  // as in LinkedCopy
+    int64_t heard_ms = 0, worked_ms = 0;  // as in LinkedCopy
+  };
+  // What the bus knows about a member of a failover group.
+  struct Health {
+    bool is_fit = false;
+    int64_t stalled_ms = 0;  // Its replication thread was last held up at this time.
   };
   // The state of a master from its first roster on.
   struct Term {
@@ -112,6 +118,7 @@ class LocalCopy final : public replication::BackupHooks {
       NEEDS(mutex_);
   bool answer(StreamPosition end, int64_t now_ms) NEEDS(mutex_);
   int64_t patience_ms(StreamPosition answered, int64_t now_ms) const NEEDS(mutex_);
+  bool is_only_slow(const NodeId& id, int64_t heard_ms, int64_t now_ms) const NEEDS(mutex_);
   bool set_fate(BackupState::Fate fate) NEEDS(mutex_);
   StreamPosition give_up_replies();
   void tell_loops();
@@ -134,6 +141,7 @@ class LocalCopy final : public replication::BackupHooks {
   int64_t updated_ms_ GUARDED_BY(mutex_) = 0;
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
   int64_t node_timeout_ms_ GUARDED_BY(mutex_) = 0;
+  std::map<NodeId, Health> health_ GUARDED_BY(mutex_);  // of the members that the bus hears
 
   // These cache the records that are stored with the data (server_state/replica_set_records.h).
   uint64_t records_read_ GUARDED_BY(mutex_) = UINT64_MAX;

@@ -3,7 +3,9 @@ from __future__ import annotations
 
 import contextlib
 import random
+import resource
 import shutil
+import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
@@ -18,6 +20,7 @@ from .writers import KEY
 # A replica runs it too. At a master it writes, so SCRIPT KILL cannot end it.
 ENDLESS_SCRIPT = "redis.pcall('SET', 'key', 'unfinished') while true do end"
 CROWD = 40
+FLAP_DOWN_SECONDS, FLAP_UP_SECONDS = 2.5, 0.5
 BLOCKS = ["DROP", "REJECT --reject-with tcp-reset"]
 
 
@@ -45,6 +48,9 @@ class Victim:
         client = self.group.endings.enter_context(self.member.connect())
         client.send_requests([["EVAL", ENDLESS_SCRIPT, 2, "key", KEY]])
 
+    def lose_descriptors(self) -> None:
+        resource.prlimit(self.member.pid, resource.RLIMIT_NOFILE, (3, 3))
+
     def reach_maxclients(self) -> None:
         """Idle clients take all places, and then its replication links break."""
         crowd = [self.group.endings.enter_context(self.member.connect()) for _ in range(CROWD)]
@@ -65,6 +71,20 @@ class Victim:
 
     def cut_off(self) -> None:
         self.filter(f"{end} {self.member.host} -j DROP" for end in ("-s", "-d"))
+
+    def flap(self) -> None:
+        def repeat() -> None:
+            while not stopped.wait(FLAP_UP_SECONDS):
+                with self.group.hub.filtering(f"{end} {self.member.host} -j DROP" for end in ("-s", "-d")):
+                    stopped.wait(FLAP_DOWN_SECONDS)
+
+        stopped, thread = threading.Event(), threading.Thread(target=repeat)
+        thread.start()
+        self.group.endings.callback(thread.join)
+        self.group.endings.callback(stopped.set)
+
+    def lose_packets(self) -> None:
+        self.filter([f"-d {self.member.host} -m statistic --mode random --probability 0.8 -j DROP"])
 
     def block(self, end: str, matches: Iterable[str]) -> None:
         self.group.note(f"the firewall's action is {(action := self.chance.choice(BLOCKS))}")
@@ -188,6 +208,8 @@ FAULTS = {
     "cut": Fault("is cut off from the other members", Victim.cut_off),
     "cut-in": Fault("gets no packet from them", Victim.cut_inbound),
     "cut-out": Fault("gets no packet to them", Victim.cut_outbound),
+    "flap": Fault("has a link that is down for 2.5 s in every 3", Victim.flap),
+    "loss": Fault("gets one in five packets from the others", Victim.lose_packets),
     "port": Fault("has its `port` blocked", Victim.block_port),
     "bus": Fault("has its bus port or Sentinel's port blocked", Victim.block_bus),
     "master-port": Fault("has its `master-port` blocked", Victim.block_master_port, has_control=False),
@@ -207,6 +229,7 @@ FAULTS = {
                       prepare=Victim.copy_in_older_term, has_control=False),
     "own-term": Fault("restarts with an older copy of its directory, with `appendfsync always`",
                       Victim.restart_from_copy, sync_always, Victim.copy_directory),
+    "descriptors": Fault("has no file descriptor left", Victim.lose_descriptors),
     MAXCLIENTS: Fault("reaches `maxclients`", Victim.reach_maxclients, needs_keys=True),
     "script": Fault("runs an endless script", Victim.run_script, give_way_when_busy, needs_keys=True),
 }

@@ -2,6 +2,8 @@
 from __future__ import annotations
 
 import contextlib
+import time
+from collections.abc import Callable
 
 from tests.harness import resp, until
 from tests.harness.backups import network
@@ -11,6 +13,9 @@ from tests.harness.marks import Scenario
 from ..one_failure import TIMEOUT_MS, await_risk, await_spare, judge, make_master
 from .hosts import DROPPED, Hosts
 from .lags import form
+
+UNSTEADY_TIMEOUT_MS = 6000
+OUTAGE_SECONDS = 3.6  # An outage counts from half the node timeout on.
 
 
 def blocking(group: Hosts, member: Member, port: int, sender: Member | None = None,
@@ -54,6 +59,48 @@ def large_packets_miss_master(group: Hosts) -> None:
     with group.hub.filtering([f"-d {master.host} -m length --length 1400:65535 -j DROP"]):
         judge(group, master, b"acknowledged")
     await_spare(group)
+
+
+def flap(group: Hosts, rules: list[str]) -> None:
+    """The links fail twice. They return before anybody has missed a member for the node timeout."""
+    for _ in range(2):
+        await_spare(group)
+        with group.hub.filtering(rules):
+            time.sleep(OUTAGE_SECONDS)
+
+
+def check_unsteady_master(group: Hosts, rules_for: Callable[[Member], list[str]]) -> None:
+    master, _ = form(group, timeout_ms=UNSTEADY_TIMEOUT_MS)
+    flap(group, rules_for(master))
+    assert "again and again" in master.log()
+    judge(group, master, b"acknowledged")
+
+
+def master_link_flaps(group: Hosts) -> None:
+    """a master whose link fails again and again gives way"""
+    check_unsteady_master(group, lambda master: [f"{end} {master.host} -j DROP" for end in ("-s", "-d")])
+
+
+def master_link_flaps_inwards(group: Hosts) -> None:
+    """the same if all its own packets arrive"""
+    check_unsteady_master(group, lambda master: [f"-d {master.host} -j DROP"])
+
+
+def replica_link_flaps(group: Hosts) -> None:
+    """a replica whose link fails again and again is not ready, and the master stays"""
+    master, (replica, _) = form(group, timeout_ms=UNSTEADY_TIMEOUT_MS)
+    flap(group, [f"-d {replica.host} -j DROP"])
+    await_risk(master, f"{replica.address} is not in sync")
+    await_unready(replica)
+    assert judge(group, replica, b"acknowledged") is master
+
+
+def all_links_flap(group: Hosts) -> None:
+    """the master stays if the links between the replicas fail too"""
+    master, _ = form(group, timeout_ms=UNSTEADY_TIMEOUT_MS)
+    flap(group, [f"-d {member.host} -j DROP" for member in group.members])
+    await_spare(group)
+    assert "again and again" not in master.log()
 
 
 def cut_between_replicas_is_a_risk(group: Hosts) -> None:
@@ -161,6 +208,7 @@ def cut_off_master_closes_again(group: Hosts) -> None:
 
 SCENARIOS: list[Scenario] = [
     master_cannot_dial, master_cannot_be_dialed, restarted_master_cannot_be_dialed, large_packets_miss_master,
+    master_link_flaps, master_link_flaps_inwards, replica_link_flaps, all_links_flap,
     cut_between_replicas_is_a_risk, replica_bus_port_is_blocked, master_port_is_blocked, master_port_refuses,
     port_is_blocked_beside_voter, replica_port_is_blocked, one_forwarder_is_blocked, all_master_ports_are_blocked,
     probes_are_no_connections, cut_off_master_closes_again]
