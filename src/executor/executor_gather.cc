@@ -69,9 +69,11 @@ size_t long_request_bytes(const Session& session) {
     session.reads_exclusively = false;
     if (busy_count_ == 0) first_passes_ = 0;
   }
+  // No pause stops a batch that has begun. So it ends after a large value, and changes few bytes.
+  const bool has_room = !session.input.has_big_args() || batch_size_ == begin;
   switch (end) {
     case Gathered::kNothing:
-      return true;
+      return has_room;
     case Gathered::kFull:
       home_.sessions.ready(session);  // at the end of the list, so other sessions go first
       return false;
@@ -83,7 +85,7 @@ size_t long_request_bytes(const Session& session) {
       return false;
     default:
       later_.push_back(&session);
-      return true;
+      return has_room;
   }
 }
 
