@@ -280,7 +280,7 @@ struct Actions {
   std::optional<NodeReadiness> readiness;  // for /health/ready
   std::optional<replication::MasterAnswer> master_answer;
   std::shared_ptr<const GroupView> group;  // nullptr if there is no new view
-  std::map<NodeId, Fitness> fitness;       // of the members that are heard; it comes with `group`
+  std::map<NodeId, Fitness> fitness;       // It comes with `group`, for each member that is heard.
   std::string refusal;        // If it is not empty, the process must end for this reason.
   bool changes_view = false;  // The view has changed in more than times, offsets and counters.
 

@@ -34,7 +34,7 @@ struct Tunables {
   std::atomic<Forced> forced{Forced::kNo};
 };
 
-// The last part of the timeout of a read or a write is its grace. It counts from the moment at which
+// The last part of the timeout of a read or a write is its grace. It counts from the moment when
 // a thread finds the transfer late, because the whole process may have been suspended until then.
 constexpr int64_t grace_of(int64_t timeout) { return timeout / 5; }
 

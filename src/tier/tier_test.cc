@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <chrono>
 #include <deque>
 #include <string>
 #include <thread>
@@ -272,16 +271,19 @@ TEST_CASE("tier: after a timeout reads fail at once, until a probe succeeds") {
 }
 
 TEST_CASE("tier: a read or a write does not time out because the process was suspended") {
-  constexpr int64_t kTimeoutMs = 50;
   Rig rig;
   rig.put(40);
   rig.disk->hangs_reads.store(true);
   rig.disk->hangs_writes.store(true);
   while (rig.put_next()) {
   }
-  rig.tier->settings.timeout_ms.store(kTimeoutMs);
+  rig.tier->settings.timeout_ms.store(50);
   const auto group = rig.begin(*rig.reader, 0, 8);
-  std::this_thread::sleep_for(std::chrono::milliseconds(2 * kTimeoutMs));  // Nobody looks.
+  // Nobody looks at those until a later read of another reader has timed out.
+  const std::unique_ptr<DiskReader> other = std::move(*rig.tier->open_reader(true));
+  const auto later = rig.begin(*other, 8, 1);
+  Rig::finish(*other, *later);
+  CHECK(later->loads()[0]->fault() == Fault::kTimeout);
   rig.reader->submit();
   CHECK(!rig.tier->writer.is_failing());
   rig.disk->hangs_reads.store(false);

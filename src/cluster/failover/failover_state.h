@@ -35,7 +35,7 @@ struct Peer {
   // The answered question left at this time. It is kNever if there was no answer yet.
   int64_t heard_ms = kNever;
   int64_t steady_ms = kNever;  // The peer has answered without a gap since this time.
-  std::array<int64_t, 2> gap_ends_ms = {kNever, kNever};  // of the last long gaps (link_gaps.h)
+  std::array<int64_t, 2> gap_ends_ms = {kNever, kNever};  // see link_gaps.h
   NodeId id;
   NodeId master;  // The peer follows this node. A master has its own id here.
   NodeAddress address;

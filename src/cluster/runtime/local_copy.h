@@ -141,7 +141,7 @@ class LocalCopy final : public replication::BackupHooks {
   int64_t updated_ms_ GUARDED_BY(mutex_) = 0;
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
   int64_t node_timeout_ms_ GUARDED_BY(mutex_) = 0;
-  std::map<NodeId, Health> health_ GUARDED_BY(mutex_);  // of the members that the bus hears
+  std::map<NodeId, Health> health_ GUARDED_BY(mutex_);  // It has the members that are heard.
 
   // These cache the records that are stored with the data (server_state/replica_set_records.h).
   uint64_t records_read_ GUARDED_BY(mutex_) = UINT64_MAX;
