@@ -63,6 +63,7 @@ struct BackupMessage {
   // Only the status of a member of a failover group sets these.
   Fitness fitness = Fitness::kUnknown;
   uint32_t priority = 0;
+  uint64_t resigned_term = 0;  // The sender's master has told it that it resigns from this epoch.
   bool operator==(const BackupMessage&) const = default;
 };
 

@@ -33,12 +33,13 @@ void fuzz(Bytes input) {
                                  .has_resigned = choices.flip(),
                                  .is_relay = choices.flip(),
                                  .fitness = static_cast<Fitness>(choices.below(9)),
-                                 .priority = static_cast<uint32_t>(number())};
+                                 .priority = static_cast<uint32_t>(number()),
+                                 .resigned_term = number()};
   std::string data = write_backup_message(message);
   ASSERT(read_backup_message(data) == message);
   ASSERT(read_backup_message(data + std::string(input)) ==
-         message);                          // a later version may add fields
-  const size_t old_size = data.size() - 5;  // as version 0.6.0 writes it
+         message);                           // a later version may add fields
+  const size_t old_size = data.size() - 13;  // as version 0.6.0 writes it
   ASSERT(read_backup_message(data.substr(0, old_size))->fitness == Fitness::kUnknown);
   ASSERT(!read_backup_message(data.substr(0, choices.below(old_size))));
   for (int edits = 1 + choices.below(3); edits > 0; edits--) choices.damage(data);

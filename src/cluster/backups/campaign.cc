@@ -184,6 +184,7 @@ bool Campaign::is_our_turn(BusContext& bus) {
     const BackupMessage* const status = fresh_status(bus, id);
     const bool is_master = last.message.role != BackupMessage::Role::kReplica;
     if (status == nullptr || (is_master && !status->is_heard)) continue;
+    if (id == myself.head().id && has_master_resigned(bus)) continue;
     const DataVersion& theirs = status->data_version;
     if (theirs.is_newer_than(own)) {
       rank++;

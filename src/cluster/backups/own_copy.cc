@@ -39,6 +39,8 @@ BackupMessage own_status(const BusContext& bus) {
   if (const Node* const master = bus.myself().master) {
     status.is_heard =
         bus.rules.needs_pre_vote && !has_missed(bus, *master) && !has_master_resigned(bus);
+    const BackupMessage* const of_master = fresh_status(bus, master->id);
+    if (of_master != nullptr && of_master->has_resigned) status.resigned_term = of_master->epoch;
     return status;
   }
   status.role = copy.is_deposed() ? BackupMessage::Role::kDeposed

@@ -36,6 +36,8 @@ struct Peer {
   int64_t heard_ms = kNever;
   int64_t steady_ms = kNever;  // The peer has answered without a gap since this time.
   std::array<int64_t, 2> gap_ends_ms = {kNever, kNever};  // see link_gaps.h
+  int64_t usual_answer_ms = 0;  // An answer takes so long if no packet is lost.
+  int64_t overdue_ms = kNever;  // The last one that took much longer came at this time.
   NodeId id;
   NodeId master;  // The peer follows this node. A master has its own id here.
   NodeAddress address;

@@ -109,10 +109,20 @@ bool can_be_replaced(const BusContext& bus) {
          std::ranges::any_of(fit, [&](const NodeId& id) { return may_lead(bus, id); });
 }
 
+// Judges by the last statuses, because none may arrive any more. A replica with an earlier roster
+// might need this master's own answer, and so does each list without backups.
 bool may_replica_lead(const BusContext& bus) {
-  return std::ranges::any_of(
-      members_with_data(bus, bus.copy.roster->lists.back()),
-      [&](const NodeId& id) { return id != bus.myself().id && may_lead(bus, id); });
+  const Roster& roster = *bus.copy.roster;
+  const auto could_win = [&](const NodeId& id) {
+    const BackupMessage* const status = id != bus.myself().id ? last_status(bus, id) : nullptr;
+    return status != nullptr && may_lead(bus, id) && !is_impaired(status->fitness) &&
+           status->data_version.is_whole &&
+           (status->data_version.roster >= roster.version ||
+            floor_of(bus, roster.lists.back()) > 0);
+  };
+  const auto has_backups = [](const CopyList& list) { return list.backups() > 0; };
+  return std::ranges::all_of(roster.lists, has_backups) &&
+         std::ranges::any_of(members_with_data(bus, roster.lists.back()), could_win);
 }
 
 // Only a replica in the roster can succeed this master. In a gap no status says whether it is fit.
@@ -139,8 +149,8 @@ const Peer* fit_successor(const BusContext& bus, const NodeId& left_out) {
 // candidate come on the links of the others, so it cannot win if they cannot dial it.
 Bytes reason_not_to_stand(const BusContext& bus) {
   if (is_out_of_reach(bus)) return kOutOfReach;
-  const bool is_unsteady =
-      bus.settings.failover.gives_way && has_unsteady_link(bus) && may_replica_lead(bus);
+  const bool is_unsteady = bus.settings.failover.gives_way && bus.copy.roster != nullptr &&
+                           has_unsteady_link(bus) && may_replica_lead(bus);
   return is_unsteady ? kUnsteady : Bytes();
 }
 
@@ -164,6 +174,8 @@ const Peer* GivingWay::tick(BusContext& bus) {
     term_began_ms_ = bus.now_ms;
     impaired_ms_ = began_ms_ = kForever;
     has_told_of_delay_ = false;
+    if (std::exchange(gives_way_early_, false))
+      short_terms_ = std::min(short_terms_ + 1, kShortTermsMax);
   }
   if (copy.is_deposed()) tick_deposed(bus);
   copy.keeps_roster = false;
@@ -202,12 +214,11 @@ const Peer* GivingWay::tick_impaired(BusContext& bus) {
     if (must_back_off(bus, impairment.why)) return nullptr;
     bus.warn("This master " + std::string(impairment.why) + ", so it gives way to a replica");
     began_ms_ = bus.now_ms;
-    if (impaired_ms_ - term_began_ms_ < kShortTermMs)
-      short_terms_ = std::min(short_terms_ + 1, kShortTermsMax);
-    // A handover needs the shards, the stream and a promise on disk.
+    gives_way_early_ = impaired_ms_ - term_began_ms_ < kShortTermMs;
+    // A handover needs the shards, the stream, the bus and a promise on disk.
     const Fitness fitness = bus.replication.fitness;
-    const bool can_hand_over =
-        bus.can_save && (fitness == Fitness::kRefusesWrites || fitness == Fitness::kFit);
+    const bool can_hand_over = bus.can_save && !impairment.lacks_lease &&
+                               (fitness == Fitness::kRefusesWrites || fitness == Fitness::kFit);
     if (const Peer* const successor = can_hand_over ? fit_successor(bus, {}) : nullptr)
       return successor;
   } else if (!bus.is_due(began_ms_ + kHandoverMs)) {

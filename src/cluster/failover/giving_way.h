@@ -26,6 +26,7 @@ class GivingWay {
   int64_t began_ms_ = kForever;     // It began to give way at this time.
   // So many of this node's terms in a row have ended because it was impaired from early on.
   int64_t short_terms_ = 0;
+  bool gives_way_early_ = false;  // This term counts among them when it ends.
   bool has_told_of_delay_ = false;
 };
 

@@ -10,6 +10,8 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kGapMsMin = 1000;
+constexpr int64_t kResendMs = 180;
+constexpr int64_t kSlowerMs = 5;    // The usual time of an answer rises by so much at most.
 constexpr int64_t kRecentGaps = 8;  // A gap is recent for so many times the shortest one.
 
 // Two gaps stop the service for about as long as the death of the master does.
@@ -17,6 +19,13 @@ int64_t shortest_gap_ms(const BusContext& bus) { return std::max(bus.timeout_ms(
 
 bool is_in_gap(const BusContext& bus, const Peer& peer) {
   return bus.since(peer.heard_ms) > shortest_gap_ms(bus);
+}
+
+// A lost packet delays an answer by at least the shortest timeout of TCP.
+bool is_overdue(const BusContext& bus, const Peer& peer) {
+  const bool awaits_answer = peer.attempt_ms > peer.heard_ms;
+  return bus.since(peer.heard_ms) > kGapMsMin ||
+         (awaits_answer && bus.since(peer.attempt_ms) > peer.usual_answer_ms + kResendMs);
 }
 
 int64_t recent_gaps(const BusContext& bus, const Peer& peer) {
@@ -49,9 +58,11 @@ bool has_trouble_alone(const BusContext& bus, const std::function<bool(const Pee
 void note_gap(const BusContext& bus, Peer& peer, const PeerReport& report) {
   if (report.token != peer.report.token) {
     peer.gap_ends_ms = {kNever, kNever};
-  } else if (is_in_gap(bus, peer)) {
-    peer.gap_ends_ms = {peer.gap_ends_ms.back(), bus.now_ms};
+  } else {
+    if (is_in_gap(bus, peer)) peer.gap_ends_ms = {peer.gap_ends_ms.back(), bus.now_ms};
+    if (is_overdue(bus, peer)) peer.overdue_ms = bus.now_ms;
   }
+  peer.usual_answer_ms = std::min(bus.since(peer.attempt_ms), peer.usual_answer_ms + kSlowerMs);
 }
 
 NodeIds steady_members(const BusContext& bus) {
@@ -62,17 +73,13 @@ NodeIds steady_members(const BusContext& bus) {
 }
 
 bool has_unsteady_link(const BusContext& bus) {
-  const auto has_gaps = [&](const Peer& peer) { return recent_gaps(bus, peer) > 1; };
-  const auto could_serve = [&](const Peer& peer) {
-    return has_gaps(peer) && peer.report.is_ready && bus.copy.roster != nullptr &&
-           contains(bus.copy.roster->lists.back().copies, peer.id);
-  };
-  return std::ranges::any_of(bus.failover.peers, could_serve) && has_trouble_alone(bus, has_gaps);
+  return has_trouble_alone(bus, [&](const Peer& peer) { return recent_gaps(bus, peer) > 1; });
 }
 
 bool may_have_unsteady_link(const BusContext& bus) {
   return has_trouble_alone(bus, [&](const Peer& peer) {
-    return bus.since(peer.heard_ms) > kGapMsMin || recent_gaps(bus, peer) > 0;
+    return is_overdue(bus, peer) || bus.since(peer.overdue_ms) < bus.timeout_ms() ||
+           recent_gaps(bus, peer) > 0;
   });
 }
 

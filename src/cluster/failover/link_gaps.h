@@ -14,10 +14,10 @@ void note_gap(const BusContext& bus, Peer& peer, const PeerReport& report);
 NodeIds steady_members(const BusContext& bus);
 
 // Returns true if this node has had repeated gaps with a majority, who have had none with each
-// other. One of them is ready, and in the roster.
+// other.
 bool has_unsteady_link(const BusContext& bus);
 
-// Returns true from the first signs of that on.
+// Returns true from the first signs of that on, which are late answers of a majority.
 bool may_have_unsteady_link(const BusContext& bus);
 
 // Returns true if this node has had repeated gaps with that member, and none with a majority.

@@ -15,12 +15,9 @@ namespace {
 
 constexpr int64_t kProbeEveryMs = 200;
 constexpr int64_t kLongHoldMs = 500;
+constexpr int64_t kLackLastsMs = 900;
 // After a longer gap between two looks, the whole process was suspended.
 constexpr int64_t kSuspendedMs = 1000;
-
-// Connections leave some descriptors to files. So this needs a lowered limit, or a machine whose
-// table of open files is full.
-bool lacks_descriptors() { return !Descriptor(eventfd(0, EFD_CLOEXEC)).is_open(); }
 
 }  // namespace
 
@@ -30,9 +27,16 @@ Fitness FitnessWatch::look(const CopyInfo& copy, int64_t now_ms) {
   const int64_t busy_ms = parse_duration_ms(server_.options.current().failover_on_busy).value_or(0);
   if (disk_hangs(copy, now_ms)) return Fitness::kDiskHangs;
   if (busy_ms > 0 && is_busy(busy_ms, now_ms)) return Fitness::kBusy;
-  if (lacks_descriptors()) return Fitness::kLacksDescriptors;
+  if (lacks_descriptors(now_ms)) return Fitness::kLacksDescriptors;
   if (refuses_writes() || holds_writers_for_long(now_ms)) return Fitness::kRefusesWrites;
   return copy.stalls ? Fitness::kStalls : Fitness::kFit;
+}
+
+// Connections leave some descriptors to files. So this needs a lowered limit, or a machine whose
+// table of open files is full. One descriptor that is free for a moment does not end the lack.
+bool FitnessWatch::lacks_descriptors(int64_t now_ms) {
+  if (!Descriptor(eventfd(0, EFD_CLOEXEC)).is_open()) lacks_until_ms_ = now_ms + kLackLastsMs;
+  return now_ms < lacks_until_ms_;
 }
 
 bool FitnessWatch::refuses_writes() const {

@@ -24,6 +24,7 @@ class FitnessWatch {
   Fitness look(const CopyInfo& copy, int64_t now_ms);
 
  private:
+  bool lacks_descriptors(int64_t now_ms);
   bool refuses_writes() const;
   bool holds_writers_for_long(int64_t now_ms) const;
   bool disk_hangs(const CopyInfo& copy, int64_t now_ms);
@@ -31,6 +32,7 @@ class FitnessWatch {
 
   Server& server_;
   int64_t looked_ms_ = 0;
+  int64_t lacks_until_ms_ = 0;  // Until then it counts as lacking descriptors.
   // The AOF had these positions at `progress_ms_`, or nothing waited for it then.
   uint64_t in_kernel_ = 0, durable_ = 0;
   int64_t progress_ms_ = 0;

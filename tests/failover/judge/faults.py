@@ -86,6 +86,10 @@ class Victim:
     def lose_packets(self) -> None:
         self.filter([f"-d {self.member.host} -m statistic --mode random --probability 0.8 -j DROP"])
 
+    def lose_packets_both_ways(self) -> None:
+        self.filter(f"{end} {self.member.host} -m statistic --mode random --probability 0.45 -j DROP"
+                    for end in ("-s", "-d"))
+
     def block(self, end: str, matches: Iterable[str]) -> None:
         self.group.note(f"the firewall's action is {(action := self.chance.choice(BLOCKS))}")
         self.filter(f"{end} {self.member.host} -p tcp {match} -j {action}" for match in matches)
@@ -210,6 +214,7 @@ FAULTS = {
     "cut-out": Fault("gets no packet to them", Victim.cut_outbound),
     "flap": Fault("has a link that is down for 2.5 s in every 3", Victim.flap),
     "loss": Fault("gets one in five packets from the others", Victim.lose_packets),
+    "loss-both": Fault("loses 45 % of the packets from and to the others", Victim.lose_packets_both_ways),
     "port": Fault("has its `port` blocked", Victim.block_port),
     "bus": Fault("has its bus port or Sentinel's port blocked", Victim.block_bus),
     "master-port": Fault("has its `master-port` blocked", Victim.block_master_port, has_control=False),

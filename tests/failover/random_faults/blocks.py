@@ -86,6 +86,24 @@ def master_link_flaps_inwards(group: Hosts) -> None:
     check_unsteady_master(group, lambda master: [f"-d {master.host} -j DROP"])
 
 
+def only_voter_hears_master_resign(group: Hosts) -> None:
+    """the replica takes over from a master with a failing link, even if only the voter hears it give way"""
+    group.form(own_flags={2: ["--failover-vote-only", "yes"]}, timeout_ms=UNSTEADY_TIMEOUT_MS)
+    group.order("SET", "key", "acknowledged")
+    master = await_spare(group)
+    replica = next(member for member in group.members[:2] if member is not master)
+    all_links = [f"{end} {master.host} -j DROP" for end in ("-s", "-d")]
+    with group.hub.filtering(all_links):
+        time.sleep(OUTAGE_SECONDS)
+    await_spare(group)
+    with group.filtering(network.partition([master.name], [replica.name]), DROPPED):
+        with group.hub.filtering(all_links):
+            until("the master gives way", lambda: "again and again" in master.log())
+        until("the voter knows a master", lambda: group.members[2].glance().get("failover_master") == replica.address)
+        assert replica.ask("GET", "key") == b"acknowledged"
+        assert "stands for election again" not in master.log()
+
+
 def replica_link_flaps(group: Hosts) -> None:
     """a replica whose link fails again and again is not ready, and the master stays"""
     master, (replica, _) = form(group, timeout_ms=UNSTEADY_TIMEOUT_MS)
@@ -208,7 +226,7 @@ def cut_off_master_closes_again(group: Hosts) -> None:
 
 SCENARIOS: list[Scenario] = [
     master_cannot_dial, master_cannot_be_dialed, restarted_master_cannot_be_dialed, large_packets_miss_master,
-    master_link_flaps, master_link_flaps_inwards, replica_link_flaps, all_links_flap,
+    master_link_flaps, master_link_flaps_inwards, only_voter_hears_master_resign, replica_link_flaps, all_links_flap,
     cut_between_replicas_is_a_risk, replica_bus_port_is_blocked, master_port_is_blocked, master_port_refuses,
     port_is_blocked_beside_voter, replica_port_is_blocked, one_forwarder_is_blocked, all_master_ports_are_blocked,
     probes_are_no_connections, cut_off_master_closes_again]
