@@ -90,8 +90,9 @@ def test_slot_taken_by_force(fixture: StoreFixture) -> None:
     source, target = pair_with_entries(fixture, store)
     with store.away():
         for owner, other in ((target, source), (source, target)):
-            owner.order("CLUSTER", "SETSLOT", SLOT, "NODE", owner.id)
+            # Until the epoch is raised, a message of the other node may take the slot back.
             until(f"{owner.name} has the slot", lambda: owner.ask("CLUSTER", "BUMPEPOCH") and
+                  owner.ask("CLUSTER", "SETSLOT", SLOT, "NODE", owner.id) == b"OK" and
                   str(other.ask("MAP.EVICT", f"m:{TAG}")).startswith("MOVED"))
             fixture.settle()
             source.await_store(outbox_keys=12, set_aside=12)
