@@ -86,6 +86,15 @@ TEST_CASE("failover group: after lag and any one failure, it serves in time and 
   tell_stories(&GroupWorld::survive_one_failure, 1, kHasFewSlots ? 300 : 2);
 }
 
+TEST_CASE("failover group: it serves in time after rare orders of events" *
+          doctest::skip(!kHasFewSlots)) {
+  constexpr uint64_t kSeeds[] = {
+      19924, 10916,   // A replica has paused once, which must not count as a flapping link.
+      11868, 12232,   // The winner has heard of the resignation only at second hand.
+      10861, 13925};  // A relay wins while the roster changes.
+  for (const uint64_t seed : kSeeds) tell_stories(&GroupWorld::survive_one_failure, seed, 1);
+}
+
 TEST_CASE("failover group: a master that returns with an old directory is replaced") {
   tell_stories(&GroupWorld::return_with_old_directory, 1, kHasFewSlots ? 40 : 1);
 }

@@ -110,9 +110,11 @@ void Leader::begin_term(BusContext& bus, uint64_t epoch) {
   Roster first = last.without(forgotten_nodes(bus, last)).of_winner(bus.myself().id, epoch);
   if (first.lists.empty()) return begin_anew(bus);
   const NodeId predecessor = last.master;
-  write(bus, std::move(first), true);
   const BackupMessage* const status = last_status(bus, predecessor);
-  bus.copy.resigned_master = status != nullptr && status->has_resigned ? predecessor : NodeId();
+  const bool has_resigned = (status != nullptr && status->has_resigned) ||
+                            is_resignation_passed_on(bus, last.version.epoch);
+  write(bus, std::move(first), true);
+  bus.copy.resigned_master = has_resigned ? predecessor : NodeId();
   bus.copy.has_won_term = true;
 }
 

@@ -21,15 +21,6 @@ bool is_in_roster(const BusContext& bus) {
          std::ranges::all_of(roster->lists, names_me);
 }
 
-// A master with a bad link may reach only one member, so its resignation counts at second hand too.
-bool is_resignation_passed_on(const BusContext& bus, const Node& master) {
-  const uint64_t term = bus.copy.roster->version.epoch;
-  if (bus.copy.roster->master != master.id || master.config_epoch > term) return false;
-  return std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
-    return entry.second.message.resigned_term == term && fresh_status(bus, entry.first) != nullptr;
-  });
-}
-
 }  // namespace
 
 bool has_backup_option(const BusContext& bus) {
@@ -185,18 +176,27 @@ std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id)
   return {is_impaired(status->fitness), status->priority};
 }
 
+// A master with a bad link may reach only one member, so its resignation counts at second hand too.
+bool is_resignation_passed_on(const BusContext& bus, uint64_t term) {
+  return std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
+    return entry.second.message.resigned_term == term && fresh_status(bus, entry.first) != nullptr;
+  });
+}
+
 // The master may have won a later term since. But it serves in that only when a write quorum has
 // its first roster, and then no candidate with an earlier roster can win.
 bool has_master_resigned(const BusContext& bus) {
   const Node* const master = bus.myself().master;
   if (master == nullptr || bus.copy.roster == nullptr) return false;
-  if (is_resignation_passed_on(bus, *master)) return true;
+  const uint64_t term = bus.copy.roster->version.epoch;
+  const bool has_led_term = bus.copy.roster->master == master->id && master->config_epoch <= term;
+  if (has_led_term && is_resignation_passed_on(bus, term)) return true;
   const BackupMessage* const status = fresh_status(bus, master->id);
   if (status == nullptr || !status->has_resigned) return false;
   // A restarted master has no term. If it has resigned by choice, its next term will be later than
   // its promise. One that only fails to save may still win the promised epoch.
   const bool shows_promise = status->epoch == 0 && status->fitness != Fitness::kCannotSave;
-  return (shows_promise ? status->promise : status->epoch) >= bus.copy.roster->version.epoch;
+  return (shows_promise ? status->promise : status->epoch) >= term;
 }
 
 // A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER

@@ -55,6 +55,8 @@ const BackupMessage* fresh_status(const BusContext& bus, const NodeId& id);
 bool may_lead(const BusContext& bus, const NodeId& id);
 // Among nodes that could take over equally well, the least by this order should.
 std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id);
+// Returns true if another replica reports that the master of `term` has resigned.
+bool is_resignation_passed_on(const BusContext& bus, uint64_t term);
 // Returns true if this replica's master has resigned from the term that these data belong to.
 bool has_master_resigned(const BusContext& bus);
 // Returns the nodes of the roster that CLUSTER FORGET has named. They will never return.

@@ -195,6 +195,8 @@ const Peer* GivingWay::tick_relay(BusContext& bus) {
   if (bus.paused_offset || bus.since(bus.copy.relay_ordered_ms) < kOrderAgainMs) return nullptr;
   // A master that has just resigned may look fit, as when its port is blocked.
   const bool is_early = bus.since(bus.copy.relays_since_ms) < bus.timeout_ms();
+  // A handover freezes the roster. During a change, the successor might need the failed master.
+  if (is_early && bus.copy.roster->lists.size() > 1) return nullptr;
   const Peer* const successor = fit_successor(bus, is_early ? bus.copy.resigned_master : NodeId());
   if (successor != nullptr) bus.copy.relay_ordered_ms = bus.now_ms;
   return successor;

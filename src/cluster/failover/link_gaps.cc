@@ -17,8 +17,9 @@ constexpr int64_t kRecentGaps = 8;  // A gap is recent for so many times the sho
 // Two gaps stop the service for about as long as the death of the master does.
 int64_t shortest_gap_ms(const BusContext& bus) { return std::max(bus.timeout_ms() / 2, kGapMsMin); }
 
+// The answer that ends a gap may be to a question from before it. That is no second gap.
 bool is_in_gap(const BusContext& bus, const Peer& peer) {
-  return bus.since(peer.heard_ms) > shortest_gap_ms(bus);
+  return bus.since(std::max(peer.heard_ms, peer.gap_ends_ms.back())) > shortest_gap_ms(bus);
 }
 
 // A lost packet delays an answer by at least the shortest timeout of TCP.
