@@ -38,6 +38,10 @@ def play_round(fixture: Fixture, seed: str, requests: int, has_maps: bool) -> Co
     server.flags += ["--appendonly", "yes"]
     server.start()
     after = contents(fixture.connect(server))
+    # A value may weigh more once it is loaded, so a full map may have had to evict.
+    gone = {place for place in before.keys() - after.keys() if place[1].startswith(maps.PAGE.encode())}
+    if has_maps and len(gone) <= maps.stats(server, maps.PAGE)["evicted"]:
+        before = {place: value for place, value in before.items() if place not in gone}
     differ = [f"{key}: {before.get(key)} before, {after.get(key)} after"
               for key in sorted(before.keys() | after.keys()) if before.get(key) != after.get(key)]
     assert not differ, "the data log did not bring back all keys as they were:\n" + "\n".join(differ)
