@@ -3,6 +3,7 @@ _cobnut_flags="
   --help
   --version
   --check-config
+  --print-sql
   --try-failover
   --try-cluster
   --replicas
@@ -678,7 +679,7 @@ _cobnut() {
     --cf-max-expansions) words="32" ;;
     --cf-max-iterations) words="20" ;;
   esac
-  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type tier sql-time-zone insert mirror"
+  local flag=$COMP_CWORD fields="ttl ttl-on max-idle max-size eviction compression persistence appendfsync backup-count store store-address store-password-file store-ca-file store-headers table columns strip-prefix load save delete write write-delay store-writer store-timeout store-absent-ttl store-on-error store-queue follow follow-tables max-stale value-type tier sql-time-zone insert mirror triggers"
   while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done
   [[ ${COMP_WORDS[flag]} == --map && " --map $fields " != *" $previous "* ]] && words=$fields
   [[ $current == -* ]] && words=$_cobnut_flags

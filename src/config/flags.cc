@@ -31,6 +31,8 @@ constexpr ActionFlag kActions[] = {
     {"-v", Action::kVersion, {}},
     {"--check-config", Action::kCheckConfig,
      "Report errors and options without effect in the configuration, and exit."},
+    {"--print-sql", Action::kPrintSql,
+     "Print the SQL that the databases of the maps need, and exit."},
     {"--try-failover", Action::kTryCluster,
      "A failover group of three servers on this machine, until Ctrl-C."},
     {"--try-cluster", Action::kTryCluster,
@@ -367,7 +369,9 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
     return Error{"--check-log: needs the AOF directory"};
   if (line.action == Action::kDumpLog && line.path.empty())
     return Error{"--dump-log: needs an AOF file"};
-  if (line.action != Action::kRun && line.action != Action::kCheckConfig) return line;
+  if (line.action != Action::kRun && line.action != Action::kCheckConfig &&
+      line.action != Action::kPrintSql)
+    return line;
   if (std::ranges::any_of(sorted.flags, asks_for_trial)) return parse_trial(sorted);
   ConfigLoader loader;
   loader.directory = current_directory();

@@ -46,6 +46,7 @@ struct CommandLine {
     kHelpAll,               // --help all: print help_text_all()
     kVersion,               // --version, -v
     kCheckConfig,           // --check-config: it is good, or parse_command_line had failed
+    kPrintSql,              // --print-sql: what the databases of the maps lack
     kTryCluster,            // --try-cluster N, --try-failover
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE

@@ -68,6 +68,8 @@ std::string store_problem(const MapDefinition& map) {
     return "table, load, save and delete are only for postgres, mysql and sqlite";
   if (!store.inserts && (!is_sql || !store.save_sql.empty()))
     return "insert = false is only for postgres, mysql and sqlite, without a save of your own";
+  if (store.triggers != StoreTriggers::kAny && (!is_sql || !store.save_sql.empty()))
+    return "triggers is only for postgres, mysql and sqlite, without a save of your own";
   if (store.kind == "http" && !store.columns.empty()) return "an HTTP store has no columns";
   if (store.kind != "http" && store.kind != "mysql" && !store.ca_file.empty())
     return "store-ca-file is only for http and mysql";

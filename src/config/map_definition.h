@@ -28,6 +28,7 @@ struct MapSize {
 enum class StoreWrite : uint8_t { kNone, kThrough, kBehind };
 enum class StoreValueType : uint8_t { kString, kJson };
 enum class SqlTimeZone : uint8_t { kUtc, kDatabase };
+enum class StoreTriggers : uint8_t { kAny, kOwnRow };
 enum class StoreOnError : uint8_t { kError, kMiss };
 
 // Where the rows of a map are (docs/databases/read.md). Another source is another store.
@@ -41,7 +42,8 @@ struct StoreSource {
   bool strips_prefix = false;
   StoreValueType value_type = StoreValueType::kString;
   StoreWrite write = StoreWrite::kNone;
-  bool inserts = true;   // else a write only updates a row that exists
+  bool inserts = true;                           // else a write only updates a row that exists
+  StoreTriggers triggers = StoreTriggers::kAny;  // what the table's triggers read and change
   bool follows = false;  // the store reports its changes (docs/databases/follow.md)
   bool mirrors = false;  // memory keeps all its rows (docs/databases/mirror.md)
   std::string follow_tables;

@@ -119,6 +119,7 @@ using Map = MapDefinition;
 constexpr std::array<Bytes, 2> kValueTypeNames = {"string", "json"};
 constexpr std::array<Bytes, 3> kStoreWriteNames = {"none", "through", "behind"};
 constexpr std::array<Bytes, 2> kStoreOnErrorNames = {"error", "miss"};
+constexpr std::array<Bytes, 2> kTriggersNames = {"any", "own-row"};
 constexpr std::array<Bytes, 2> kSqlTimeZoneNames = {"utc", "database"};
 constexpr int64_t kStoreTimeMaxMs = 3'600'000;
 constexpr Bytes kStoreTextAllowed = "a UTF-8 text of at most 4096 bytes, without zero bytes";
@@ -366,6 +367,16 @@ constexpr MapField kMapFields[] = {
      .text = [](const Map& map) { return std::string(map.store.mirrors ? "yes" : "no"); },
      .allowed = "yes or no",
      .doc = "Whether a followed map keeps all rows of its table, so that searches see them all.",
+     .guarded = true},
+    {.name = "triggers",
+     .read = [](Map& map,
+                Bytes text) { return read_enumerator(kTriggersNames, text, map.store.triggers); },
+     .text =
+         [](const Map& map) {
+           return enumerator_text<StoreTriggers>(kTriggersNames, map.store.triggers);
+         },
+     .allowed = "any or own-row",
+     .doc = "Which rows the triggers of a SQL table use. With own-row, other writes may overtake.",
      .guarded = true},
 };
 

@@ -21,7 +21,7 @@ std::string field_after(Bytes field, Bytes text) {
 MapDefinition map_with(const MapField& field) {
   MapDefinition map{.name = "a*"};
   for (const Bytes sample : {"a \"b\" #c\\", "7", "write", "lfu", "no", "yes", "unix:/s", "behind",
-                             "miss", "json", "database"}) {
+                             "miss", "json", "database", "own-row"}) {
     if (field.read(map, sample) && field.text(map) != field.text({})) return map;
   }
   FAIL("no sample fits the field ", field.name);

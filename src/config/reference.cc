@@ -14,9 +14,9 @@ constexpr size_t kColumns = 100;
 
 // What --help shows.
 constexpr Bytes kCommon[] = {
-    "port",       "bind",    "unixsocket", "requirepass", "maxmemory", "maxmemory-policy",
-    "appendonly", "save",    "maxclients", "timeout",     "databases", "threads",
-    "dir",        "logfile", "loglevel",   "daemonize",   "http-port", "replicaof"};
+    "port",       "bind",     "unixsocket", "requirepass", "maxmemory", "maxmemory-policy",
+    "appendonly", "save",     "maxclients", "timeout",     "threads",   "dir",
+    "logfile",    "loglevel", "daemonize",  "http-port",   "replicaof"};
 
 // Appends words, broken into lines that each begin with `prefix`.
 void wrap(std::string& out, Bytes prefix, Bytes text) {

@@ -77,6 +77,15 @@ int check_configuration(CommandLine& line) {
                "the configuration is good\n");
 }
 
+// Fails if the script may be incomplete, because a map has a problem that it does not mend.
+int print_sql(const CommandLine& line) {
+  const store::StoresSetup setup = store::find_stores_setup(line.options);
+  for (const std::string& problem : setup.problems)
+    fprintf(stderr, "-- cobnut: %s\n", problem.c_str());  // a terminal shows both streams as one
+  const int status = print(setup.scripts);
+  return setup.problems.empty() ? status : 1;
+}
+
 int run(std::span<const char* const> arguments) {
   Result<CommandLine> line = parse_command_line(arguments, rename_command);
   if (!line.ok()) return refuse_configuration(line.error());
@@ -96,6 +105,8 @@ int run(std::span<const char* const> arguments) {
                    ")\n");
     case CommandLine::Action::kCheckConfig:
       return check_configuration(*line);
+    case CommandLine::Action::kPrintSql:
+      return print_sql(*line);
     case CommandLine::Action::kTryCluster:
       return line->trial.is_group() ? try_failover(line->trial) : try_cluster(line->trial);
     case CommandLine::Action::kCheckLog:

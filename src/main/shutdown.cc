@@ -189,11 +189,16 @@ bool Shutdown::is_unsafe() {
 // Clients are served meanwhile. Without a log the outbox goes before that: if all nodes stop, no
 // successor will send it, and this master soon loses its lease.
 void Shutdown::hand_over() {
-  constexpr int64_t kHeadStartMs = 2000;  // the drain goes on beside the handover after that
+  constexpr int64_t kStalledMs =
+      2000;  // A successor gets an outbox that does not shrink for so long.
   const ShutdownFlags asked = flags();
   if (bus_ == nullptr || (!asked.failover && (asked.now || asked.nosave))) return;
   const InterruptHandler hurries(&server_.lifecycle);
-  if (!server_.aof.on.load()) await_outbox(kHeadStartMs, false);
+  int64_t keys = INT64_MAX;
+  while (!server_.aof.on.load() && server_.stores.unsent_keys() < keys) {
+    keys = server_.stores.unsent_keys();
+    await_outbox(kStalledMs, false);
+  }
   const bool is_member = server_.cluster.group != nullptr;
   is_last_copy_ = bus_->hand_over(asked.failover || is_member);
   if (asked.failover && !is_member && owns_slots(server_))
@@ -255,11 +260,18 @@ void Shutdown::begin_drain() {
     server_.backups.stores_wait_until_ms.store(monotonic_clock_ms() + kBackupsMostMs);
 }
 
-// If the log keeps the outbox, the stop does not wait for a store that is away.
+// If the log keeps the outbox, the stop does not wait for a store that is away. Afterwards no batch
+// begins, and one that is under way gets a second to record its outcome (O26).
 void Shutdown::await_stores() {
   constexpr int64_t kLoggedMostMs = 10'000, kUnloggedMostMs = 60'000;
   const bool is_logged = server_.aof.on.load();
+  BatchesUnderWay& batches = server_.stores.batches;
+  batches.is_stopping.store(false);
   await_outbox(is_logged ? kLoggedMostMs : kUnloggedMostMs, !is_logged);
+  batches.is_stopping.store(true);
+  batches.begin_wait(monotonic_clock_ms());
+  while (batches.are_awaited(monotonic_clock_ms()) && server_.lifecycle.shutdown_may_wait())
+    std::this_thread::sleep_for(kPoll);
 }
 
 void Shutdown::await_outbox(int64_t most_ms, bool waits_for_absent_store) {
@@ -375,6 +387,7 @@ void Shutdown::release() {
 void Shutdown::go_on() {
   release();
   server_.backups.stores_wait_until_ms.store(INT64_MAX);
+  server_.stores.batches.is_stopping.store(false);
   if (std::exchange(drains_, false)) server_.stores.end_drain(kAllSlots);
   replicator_.let_clients_write();
   answer(false);

@@ -15,6 +15,12 @@ std::optional<uint64_t> of_store(const MapStats& map) {
   return map.store ? std::optional<uint64_t>((*map.store).*kField) : std::nullopt;
 }
 
+// It is 1 if the text is not empty.
+template <auto kField>
+std::optional<uint64_t> has_store_text(const MapStats& map) {
+  return map.store ? std::optional<uint64_t>(!((*map.store).*kField).empty()) : std::nullopt;
+}
+
 template <auto kField>
 std::optional<uint64_t> of_follower(const MapStats& map) {
   if (!map.store || !map.store->follow) return std::nullopt;
@@ -103,6 +109,12 @@ constexpr MapMetric kMapMetrics[] = {
      "changes that have lost their place in the order, because the outbox was full"},
     {"outbox_oldest_ms", kGauge, of_store<&StoreStats::oldest_ms>,
      "the age of the oldest write in the outbox that is not dead-lettered"},
+    {"store_held_up", kGauge, has_store_text<&StoreStats::held_up_by>,
+     "1: writes wait for one that the store does not take, as for a locked row"},
+    {"store_lacks_writers_table", kGauge, has_store_text<&StoreStats::writers_flaw>,
+     "1: the table cobnut_writers cannot be used, so a crash can store a write twice"},
+    {"store_lost_commits", kCounter, of_store<&StoreStats::lost_commits>,
+     "how often the database has lacked writes that it had confirmed"},
     {"store_following", kGauge, of_follower<&FollowStats::has_stream>,
      "1 while this node receives the store's change stream"},
     {"store_stale_ms", kGauge, of_follower<&FollowStats::stale_ms>,

@@ -40,6 +40,9 @@ struct StoreStats {
   bool is_fenced = false;   // another server writes under its name, so this one has stopped
   bool is_filling = false;  // MAP.LOAD
   std::string last_error;
+  std::string writers_flaw;   // why the table cobnut_writers cannot be used; empty if it can
+  std::string held_up_by;     // the key for whose write other writes wait; empty if there is none
+  uint64_t lost_commits = 0;  // how often the database has lacked a batch that it had confirmed
   uint64_t loads = 0, rows_written = 0, rows_refused = 0, failures = 0;
   uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0, forced_merges = 0;
   uint64_t oldest_ms = 0;  // how long the store has lacked its oldest change that is not set aside

@@ -88,6 +88,7 @@ void Replicator::begin_history(const ReplicationCheckpoint& checkpoint) {
     const MutexLock lock(mutex_);
     set_history(checkpoint.id);
   }
+  server_.stores.end_lineage();
   post_call([this, offset = checkpoint.offset] {
     tell_history();
     sender_.restart(offset);
@@ -101,6 +102,7 @@ void Replicator::rename_history(const std::string& id) {
       return;
     continue_history(id);
   }
+  server_.stores.end_lineage();
   tell_history();
   sender_.close_replicas("the replication id has changed");
 }

@@ -131,6 +131,9 @@ bool Replicator::follow(const MasterLink::Master& master) {
 
 void Replicator::lead() {
   if (!server_.replication.is_replica.load()) return;
+  // Each promotion notes the history that it continues, also if nobody has named its succession.
+  Stores& stores = server_.stores;
+  stores.note_promotion(stores.promotion_in(server_.replication.role_epoch.load() + 1).succession);
   offset_.store(applier_.offset());
   change_role(false);  // first, so that the old link can't rename the history any more
   local_expiry_.end();
@@ -214,6 +217,7 @@ Bytes Replicator::hand_over(const FailoverRequest& failover) {
   if (!refused.empty()) return refused;
   failover_.begin(failover, monotonic_clock_ms());
   server_.pauses.begin(PauseReason::kFailover);
+  server_.stores.batches.begin_wait(monotonic_clock_ms());
   for (Shard* shard : server_.shards) shard->keyspace.leave_expiry_to_master(true);
   return {};
 }
@@ -248,7 +252,10 @@ void Replicator::end_failover() {
   server_.resume_clients();
 }
 
+// The outcome of a store's batch still advances the offset (O26).
 void Replicator::advance_failover(int64_t now_ms) {
+  if (server_.stores.batches.are_awaited(now_ms)) return;
+  if (server_.pauses.has(PauseReason::kFailover)) sender_.read_changes();
   std::optional<ReplicaStats> chosen;
   {
     const MutexLock lock(mutex_);

@@ -108,6 +108,10 @@ Bytes CommandHost::call(std::span<const Bytes> argv, int resp) {
   return output.is_cut() ? kNoMemoryForReply : reply;
 }
 
+void CommandHost::note_uncaught(Bytes error) {
+  if (Effects* const effects = cx_.keys.effects()) effects->store_request.note_uncaught(error);
+}
+
 // A script can make messages and lines for MONITOR without end. Its loop passes them on while it
 // yields, and then client-output-buffer-limit bounds them.
 void CommandHost::let_messages_leave() const {

@@ -31,6 +31,7 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   int may_run(std::span<const Bytes> argv) override;
   // Also lets the loop serve others, if the script runs for long.
   bool is_killed() override;
+  void note_uncaught(Bytes error) override;
 
  private:
   void yield_in(const CommandSpec& command) override;

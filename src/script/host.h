@@ -18,6 +18,8 @@ class ScriptHost {
   virtual int may_run(std::span<const Bytes> argv) = 0;
   // Is asked every few thousand instructions. True: the script has to end now, as it was killed.
   virtual bool is_killed() = 0;
+  // The error of a command has ended the script, which has not caught it.
+  virtual void note_uncaught(Bytes /*error*/) {}
 };
 
 }  // namespace cobnut

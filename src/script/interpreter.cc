@@ -253,6 +253,7 @@ void Interpreter::write_error(Run& run) {
   lua_pushstring(lua_, kCountedField);
   lua_rawget(lua_, object);
   const bool counted = lua_toboolean(lua_, -1) != 0;
+  if (counted && host_ != nullptr) host_->note_uncaught(error);
   std::string text(error.empty() ? Bytes("ERR execution failure") : error);
   if (!source.empty() && !line.empty()) {
     text += " script: " + run.name + ", on ";

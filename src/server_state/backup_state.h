@@ -69,6 +69,7 @@ class BackupState {
   std::atomic<Fate> unanswered{Fate::kWaits};  // the fate of what comes after it
   // The positions that were not answered when this node stopped being a master.
   std::atomic<uint64_t> doubt_after{0}, doubt_until{0};
+  std::atomic<bool> fails_on_indeterminate{true};  // the option; else a fate may be kUnbacked
   std::atomic<uint64_t> replies_without_backup{0};
   // Monotonic. From then on the stores get changes that the backups lack, because the server stops
   // without a log (O5).

@@ -42,6 +42,10 @@ bool Server::pauses_writes(int64_t now_ms) {
                                   PauseReason::kClusterFailover});
 }
 
+bool Server::hands_over() const {
+  return pauses.now().has_any_of({PauseReason::kFailover, PauseReason::kClusterFailover});
+}
+
 void Server::kill(ClientInfo& client) {
   client.kill();
   clients.remove(client.id);

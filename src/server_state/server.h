@@ -207,6 +207,7 @@ struct Server {
   void refuse_queued();
   // Whether every client's write has to wait now. Then nobody else may change a key either.
   bool pauses_writes(int64_t now_ms);
+  bool hands_over() const;  // Whether writes are paused so that a replica can take over.
   // Whether this node may change its group's data by itself: it is a master that serves. In a
   // cluster it has slots and a lease, so it does not just wait for an election.
   bool leads(int64_t now_ms) const;

@@ -28,6 +28,8 @@ struct WriteProgress {
   std::atomic<uint64_t> fenced_role_epoch{UINT64_MAX};
   // The writer has tried all changes up to this number at least once.
   std::atomic<uint64_t> tried_number{0};
+  // No pending write-behind has a lower order than the first, and no such delete than the second.
+  std::atomic<uint64_t> first_step{0}, first_delete{0};
   // A request waits for a step of the outbox, so the writer ignores write-delay.
   std::atomic<bool> is_awaited{false};
   // Counts the changes that a full outbox has merged out of order.
@@ -43,8 +45,12 @@ struct TableTraits {
   std::atomic<bool> has_checks{true};  // The database may refuse a value.
   std::atomic<bool> writes_run_code;   // A write may run a trigger, a rule or custom SQL.
   std::atomic<bool> deletes_run_code;  // So may a delete.
-  std::atomic<bool> cascades;          // A delete may change other rows.
-  std::atomic<bool> is_linked;         // Its rows may depend on other rows, or those on its rows.
+  // A write runs a trigger that changes only its own row, as the map says. That counts as no code.
+  std::atomic<bool> stamps_row{false};
+  std::atomic<bool> cascades;   // A delete may change other rows.
+  std::atomic<bool> is_linked;  // Its rows may depend on other rows, or those on its rows.
+
+  bool may_change_values() const { return writes_run_code.load() || stamps_row.load(); }
 };
 
 }  // namespace cobnut

@@ -56,6 +56,12 @@ void Store::set_catalog(TableCatalog catalog) {
   catalog_ = std::make_shared<const TableCatalog>(std::move(catalog));
 }
 
+bool Store::shares_database_with(const Store& other) const {
+  const std::shared_ptr<const TableCatalog> own = catalog(), its = other.catalog();
+  return own != nullptr && its != nullptr && !own->database.empty() &&
+         own->database == its->database;
+}
+
 SignalPointer Store::next_change() {
   const MutexLock lock(mutex_);
   if (next_change_ == nullptr) next_change_ = std::make_shared<Signal>();
@@ -240,13 +246,15 @@ void Stores::guard_near_caches(int64_t now_ms) {
 
 void Stores::note_promotion(Succession succession) {
   if (!server_.replication.is_replica.load()) return;
+  const Replication* const replication = server_.replication.replication;
+  const Promotion promotion{succession, replication != nullptr ? replication->stats().id : ""};
   const MutexLock lock(mutex_);
-  promotion_ = {server_.replication.role_epoch.load() + 1, succession};
+  promotion_ = {server_.replication.role_epoch.load() + 1, promotion};
 }
 
-Succession Stores::succession_in(uint64_t role_epoch) const {
+Promotion Stores::promotion_in(uint64_t role_epoch) const {
   const MutexLock lock(mutex_);
-  return promotion_.first == role_epoch ? promotion_.second : Succession::kSome;
+  return promotion_.first == role_epoch ? promotion_.second : Promotion();
 }
 
 bool Stores::awaits_fence() const {

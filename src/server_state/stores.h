@@ -15,11 +15,13 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/random.h"
 #include "base/result.h"
 #include "config/options.h"
 #include "keyspace/maps/map_table.h"
 #include "keyspace/values/value_types.h"
 #include "metrics/store_stats.h"
+#include "server_state/batches_under_way.h"
 #include "server_state/freshness.h"
 #include "server_state/store_figures.h"
 #include "shard/fetches.h"
@@ -89,6 +91,8 @@ class Store {
   // What the writer has last read about its table; nullptr: nothing.
   std::shared_ptr<const TableCatalog> catalog() const;
   void set_catalog(TableCatalog catalog);
+  // Whether both catalogs are known, and are those of one database.
+  bool shares_database_with(const Store& other) const;
 
   bool is_full(const OutboxUsage& load) const {
     return load.bytes.load() >= tuning.queue_bytes.load() ||
@@ -144,6 +148,11 @@ enum class Succession : uint8_t {
   kAll,     // the predecessor has paused, and handed over
 };
 
+struct Promotion {
+  Succession succession = Succession::kSome;
+  std::string history;  // the replication id that the node had as a replica
+};
+
 class Stores {
  public:
   explicit Stores(Server& server) : server_(server) {}
@@ -163,6 +172,11 @@ class Stores {
   // Counts the writes that have succeeded after a failure. Each may unblock another failed write.
   std::atomic<uint64_t> recovered_writes{0};
   std::atomic<uint64_t> outbox_clears{0};  // how often all outboxes were emptied at once
+  // A random number that outlasts restarts (store/tenure.h). It changes when the data become those
+  // of another master, so a record with this number is the last word on them (O23).
+  std::atomic<uint64_t> lineage{secure_random()};
+  void end_lineage() { lineage.store(secure_random()); }
+  BatchesUnderWay batches;
 
   // -- REQUIRES: all shards are held, or no loop runs
   // Opens the stores that these options add. An error: one cannot be opened, or a store with
@@ -192,7 +206,7 @@ class Stores {
   // Empties near caches when the bound of a followed map passes (F4). A loop calls it before it
   // delivers its messages, so it answers no PING first, however late the follower is.
   void guard_near_caches(int64_t now_ms);
-  Succession succession_in(uint64_t role_epoch) const;
+  Promotion promotion_in(uint64_t role_epoch) const;
   // This node was promoted, and a batch of its predecessor may still land. No slot may leave it.
   bool awaits_fence() const;
   StoreStats stats(const Store& store, MapNumber map) const;
@@ -248,7 +262,7 @@ class Stores {
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   std::vector<std::bitset<kSlots>> drained_ GUARDED_BY(mutex_);
   std::set<std::pair<uint64_t, std::string>> filling_scripts_ GUARDED_BY(mutex_);  // with the map
-  std::pair<uint64_t, Succession> promotion_ GUARDED_BY(mutex_){};  // with its role epoch
+  std::pair<uint64_t, Promotion> promotion_ GUARDED_BY(mutex_){};  // with its role epoch
 };
 
 }  // namespace cobnut

@@ -72,8 +72,11 @@ struct OutboxStep {
   bool is_lone_set = false;  // a write-through whose request only overwrites this key
   bool is_followed = false;  // another change lies between its place and its last change
   uint64_t request = 0;      // the first change of the request or batch that has made it
-  int64_t since_ms = 0, deleted_ms = 0;  // monotonic times: its first change, and its DEL
-  TicketPointer after;                   // the previous write in its client's pipeline
+  // The first change of its command, EXEC or script. It is 0 after a restart.
+  uint64_t transaction = 0;
+  std::shared_ptr<const std::string> refusal;  // why its write-through must not be sent (O28)
+  int64_t since_ms = 0, deleted_ms = 0;        // monotonic times: its first change, and its DEL
+  TicketPointer after;                         // the previous write in its client's pipeline
 
   bool is_delete() const { return change->kind == RowChange::Kind::kDelete; }
 };

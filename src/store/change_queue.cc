@@ -25,6 +25,8 @@ ChangeQueue::Item ChangeQueue::item_of(const Outbox::Placed& placed, uint32_t sh
           .since_ms = step.since_ms,
           .deleted_ms = step.deleted_ms,
           .after = step.after,
+          .transaction = step.transaction,
+          .refusal = step.refusal,
           .unit = entry.is_through && is_sql ? unit_of_request(step.request) : step.id,
           .previous = placed.step == entry.steps.begin() ? 0 : std::prev(placed.step)->id,
           .shard = shard,
@@ -53,6 +55,7 @@ void ChangeQueue::add(Item item) {
   }
   std::vector<Item*>& request = requests_[added.unit];
   request.insert(std::ranges::upper_bound(request, added.order, {}, &Item::order), &added);
+  if (added.refusal != nullptr) doom(added.unit, {StoreFailure::Kind::kRefused, *added.refusal});
 }
 
 void ChangeQueue::unlink(const Item& item) {
@@ -180,7 +183,18 @@ bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_
   const MapState& map = maps[item.map];
   return !map.is_open || (relations.awaited[item.lane()] & walk.passed).any() ||
          (!item.is_through && place_of(item) > static_cast<int64_t>(map.due)) ||
-         (!item.has_become_delete && is_young_delete(item, now_ms));
+         (!item.has_become_delete && is_young_delete(item, now_ms)) ||
+         waits_for_other_writer(item, now_ms);
+}
+
+bool ChangeQueue::waits_for_other_writer(const Item& item, int64_t now_ms) {
+  constexpr int64_t kOtherWriterPollMs = 5;
+  OtherWritersLimits& limits = maps[item.map].others;
+  const bool deletes = item.kind == OutboxStep::Kind::kDelete || item.has_become_delete;
+  if (item.order < limits.steps && (!deletes || item.order < limits.deletes)) return false;
+  limits.has_waited = true;
+  next_ms_ = std::min(next_ms_, now_ms + kOtherWriterPollMs);
+  return true;
 }
 
 // Returns true if the step waits for its delay, for its client's pipeline, or for an earlier step
@@ -212,7 +226,10 @@ bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
   return previous != nullptr && previous->kind == OutboxStep::Kind::kDelete;
 }
 
-std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t now_ms) {
+// A full batch still takes the rest of its requests, since a deferred constraint may need all their
+// writes. Steps of other requests may lie between these, and are left behind.
+std::vector<ChangeQueue::Item> ChangeQueue::take_new(const BatchSize& size, int64_t now_ms) {
+  constexpr size_t kLeftBehindMax = 64;
   hurry();
   Walk walk;
   // A delete must not cascade to the row of a refused write (O15). That cannot be ensured while the
@@ -232,8 +249,8 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t n
   if (!requests.empty()) cursors.emplace_back(requests.begin(), requests.end());
 
   std::vector<Item> batch;
-  size_t bytes = 0;
-  while (!cursors.empty() && bytes < kBatchBytes) {
+  size_t bytes = 0, left_behind = 0;
+  while (!cursors.empty() && bytes < kBatchBytes && left_behind < kLeftBehindMax) {
     const auto next =
         std::ranges::min_element(cursors, {}, [](auto& at) { return at.first->first; });
     Item* const last = next->first->second;
@@ -250,9 +267,17 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_new(size_t steps_max, int64_t n
       continue;
     }
     const auto begins_batch = [&](const Item* item) { return needs_new_batch(*item, walk); };
-    if (!batch.empty() &&
-        (batch.size() + unit.size() > steps_max || std::ranges::any_of(unit, begins_batch)))
-      break;
+    if (!batch.empty() && std::ranges::any_of(unit, begins_batch)) break;
+    if (!batch.empty() && (left_behind > 0 || batch.size() + unit.size() > size.keys())) {
+      if (walk.transactions.empty() || batch.size() >= 2 * BatchSize::kKeysMax) break;
+      if (last->is_through || !walk.transactions.contains(last->transaction)) {
+        if (!last->is_through) walk.passed.set(last->lane());
+        left_behind++;
+        continue;
+      }
+    }
+    if (!last->is_through && maps[last->map].is_sql && size.keeps_whole(last->transaction))
+      walk.transactions.insert(last->transaction);
     for (const Item* item : unit) {
       batch.push_back(*item);
       walk.taken.insert(item->id);
@@ -360,6 +385,36 @@ std::vector<ChangeQueue::Item> ChangeQueue::held_writes(
     if (const Item& item = items_.at(*at); reached[item.map]) writes.push_back(item);
   }
   return writes;
+}
+
+ChangeQueue::Firsts ChangeQueue::firsts_of(MapNumber map) const {
+  using enum OutboxStep::Kind;
+  const auto first = [&](OutboxStep::Kind kind) -> uint64_t {
+    const Lane& lane = lanes_[lane_of(map, kind)];
+    return lane.empty() ? UINT64_MAX : std::max<int64_t>(lane.begin()->first, 0);
+  };
+  return {std::min({first(kPlain), first(kStructural), first(kDelete)}), first(kDelete)};
+}
+
+std::array<std::string, kMapNumbers> ChangeQueue::hold_ups(int64_t since_ms) const {
+  std::array<std::string, kMapNumbers> keys;
+  if (troubles_.empty()) return keys;
+  std::array<uint64_t, kLanes> last_orders{};
+  for (const auto& [id, item] : items_) {
+    if (!item.is_aside) last_orders[item.lane()] = std::max(last_orders[item.lane()], item.order);
+  }
+  for (const auto& [unit, trouble] : troubles_) {
+    const auto found = items_.find(unit);  // No step waits for a write-through.
+    if (found == items_.end() || trouble.is_parked || trouble.since_ms > since_ms) continue;
+    const Item& stuck = found->second;
+    for (size_t lane = 0; lane < kLanes; lane++) {
+      if (!relations.awaited[lane][stuck.lane()] || last_orders[lane] <= stuck.order) continue;
+      for (const size_t map : {lane / kLanesOfMap, size_t{stuck.map}}) {
+        if (keys[map].empty()) keys[map] = trouble.key;
+      }
+    }
+  }
+  return keys;
 }
 
 std::vector<ChangeQueue::Item> ChangeQueue::first_steps() const {

@@ -9,12 +9,15 @@
 // The class does no I/O and takes no lock. Times are monotonic.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
@@ -34,6 +37,8 @@ class ChangeQueue {
     bool is_held = false, is_in_doubt = false;
     int64_t since_ms = 0, deleted_ms = 0;
     TicketPointer after;
+    uint64_t transaction = 0;
+    std::shared_ptr<const std::string> refusal;
 
     uint64_t unit = id;     // the id of the unit that the step belongs to
     uint64_t previous = 0;  // the id of the previous step of its key, or 0 if there is none
@@ -68,15 +73,28 @@ class ChangeQueue {
     // The sequence number of the last change in the failed attempt, or 0 if that does not matter.
     // If a later change has merged into the step, the step gets another try.
     uint64_t refused_number = 0;
-    bool is_doomed = false;  // whether it will be given up instead of being sent again
+    bool is_doomed = false;        // whether it will be given up instead of being sent again
+    std::string key;               // a key of the unit, for reports
+    int64_t since_ms = INT64_MAX;  // when its first attempt began that has failed, or is slow
+
+    void note_delay(const std::string& its_key, int64_t began_ms) {
+      key = its_key;
+      since_ms = std::min(since_ms, began_ms);
+    }
   };
 
+  // The steps of a map from these orders on wait for another writer (store/writer/other_writers.h).
+  struct OtherWritersLimits {
+    uint64_t deletes = UINT64_MAX, steps = UINT64_MAX;
+    bool has_waited = false;  // take_new() sets it.
+  };
   // The writer updates this for each map before it takes steps.
   struct MapState {
     bool is_open = false;  // whether the map may send now
     bool is_sql = false;
     uint64_t due = 0;             // The steps up to this order have waited for write-delay.
     int64_t delete_delay_ms = 0;  // how long a delete waits for a write that may replace it
+    OtherWritersLimits others;
   };
   std::array<MapState, kMapNumbers> maps;
   MapRelations relations;
@@ -105,7 +123,7 @@ class ChangeQueue {
     uint64_t recovered_writes;  // how many writes have been stored after a failure
   };
   // Returns the untried steps that may go now, in the order of sending. They stay in the queue.
-  std::vector<Item> take_new(size_t steps_max, int64_t now_ms);
+  std::vector<Item> take_new(const BatchSize& size, int64_t now_ms);
   // Returns the steps of one failed unit whose retry is due, if any. They stay in the queue.
   std::vector<Item> take_retry(const Progress& progress, int64_t now_ms);
   // Returns the earliest time at which take_new() or take_retry() may find more steps. It covers
@@ -123,6 +141,16 @@ class ChangeQueue {
     int64_t since_ms = INT64_MAX;   // when the oldest step was made
   };
   std::array<Front, kMapNumbers> fronts() const;
+  // The orders of a map's first write-behind and of its first such delete. Parked ones do not
+  // count.
+  struct Firsts {
+    uint64_t step = UINT64_MAX, deletion = UINT64_MAX;
+  };
+  Firsts firsts_of(MapNumber map) const;
+  // Returns, for each map, the key of a step that keeps other steps waiting, and has not passed
+  // since this time. The map has that step, or one of the others. The key is empty if there is
+  // none.
+  std::array<std::string, kMapNumbers> hold_ups(int64_t since_ms) const;
   // Returns the first step of each lane, and the steps of the first write-through request.
   std::vector<Item> first_steps() const;
 
@@ -138,12 +166,14 @@ class ChangeQueue {
     Lanes passed;                        // the lanes in which a step was left behind
     std::unordered_set<uint64_t> taken;  // the ids of the steps in the batch
     std::bitset<kMapNumbers> written;    // the maps for which the batch has more than deletes
+    std::unordered_set<uint64_t> transactions;  // the requests whose steps may overfill the batch
   };
 
   void unlink(const Item& item);
   void hurry();
   bool hurry_for(size_t lane, uint64_t order);
   bool holds_up_lane(const Item& item, const Walk& walk, int64_t now_ms);
+  bool waits_for_other_writer(const Item& item, int64_t now_ms);
   bool is_young_delete(const Item& item, int64_t now_ms);
   bool waits_in_walk(const Item& item, const Walk& walk, int64_t now_ms);
   bool needs_new_batch(const Item& item, const Walk& walk);

@@ -154,19 +154,20 @@ TEST_CASE_FIXTURE(WritingTree, "O20: a batch ends before a write of a key that i
   CHECK(database.take_log() == "m:a; m:a x 1");
 }
 
-TEST_CASE_FIXTURE(WritingTree, "O20: a batch waits until the backups know of the last one") {
+TEST_CASE_FIXTURE(WritingTree, "O20, O23: each batch waits until the backups know of it") {
   static LogAtPosition fake_log;
   server.aof.log = &fake_log;
   server.backups.gates_replies.store(true);
-  server.backups.answered.store(LogAtPosition::kPosition - 1);
-  hset("m:a", "x", "1");
-  send_all();
-  hset("m:b", "x", "1");
-  std::future<void> sent = std::async(std::launch::async, [this] { send_all(); });
-  sent.wait_for(std::chrono::milliseconds(20));  // time for a writer that would not wait
-  CHECK(database.batches.load() == 1);
-  server.backups.answered.store(LogAtPosition::kPosition);
-  sent.get();
+  for (const Bytes key : {"m:a", "m:b"}) {
+    const auto batches_before = database.batches.load();
+    server.backups.answered.store(LogAtPosition::kPosition - 1);
+    hset(key, "x", "1");
+    std::future<void> sent = std::async(std::launch::async, [this] { send_all(); });
+    sent.wait_for(std::chrono::milliseconds(20));  // time for a writer that would not wait
+    CHECK(database.batches.load() == batches_before);
+    server.backups.answered.store(LogAtPosition::kPosition);
+    sent.get();
+  }
   CHECK(database.take_log() == "m:a x 1; m:b x 1");
 }
 

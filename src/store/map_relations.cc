@@ -22,12 +22,17 @@ bool have_common_table(const Tables& some, const Tables& others) {
 
 struct CatalogedMap {
   MapNumber number;
-  Store* store;
+  const Store* store;
   std::shared_ptr<const TableCatalog> catalog;
   bool was_opened;
 
+  // A view, SQL of the user's own and a hidden catalog count as code, whatever the map says.
+  bool stamps_row() const {
+    return catalog->has_code && store->source.triggers == StoreTriggers::kOwnRow &&
+           !is_any_table(catalog->tables);
+  }
   bool runs_code(OutboxStep::Kind kind) const {
-    return catalog->has_code ||
+    return (catalog->has_code && !stamps_row()) ||
            (kind == OutboxStep::Kind::kDelete && is_any_table(catalog->reached));
   }
   bool shares_rows_with(const CatalogedMap& other) const {
@@ -80,12 +85,38 @@ MapRelations MapRelations::of(const std::array<Store*, kMapNumbers>& stores) {
       return map.shares_rows_with(other) ||
              have_common_table(map.catalog->tables, other.catalog->related);
     });
-    map.store->table.is_linked.store(is_linked || !map.catalog->related.empty());
-    map.store->table.writes_run_code.store(map.runs_code(OutboxStep::Kind::kStructural));
-    map.store->table.deletes_run_code.store(map.runs_code(OutboxStep::Kind::kDelete));
-    map.store->table.cascades.store(relations.reached[map.number].any());
+    TableTraits& table = stores[map.number]->table;
+    table.is_linked.store(is_linked || !map.catalog->related.empty());
+    table.stamps_row.store(map.stamps_row());
+    table.writes_run_code.store(map.runs_code(OutboxStep::Kind::kStructural));
+    table.deletes_run_code.store(map.runs_code(OutboxStep::Kind::kDelete));
+    table.cascades.store(relations.reached[map.number].any());
   }
   return relations;
+}
+
+// A map that has had no session yet may be of the same database. It holds up the deletes that can
+// cascade, until its store has failed so often that it counts as unreachable. Until its first
+// failure, it also holds up the writes to tables with foreign keys.
+//
+// A trigger may reach any table, but writers that users have kept apart must not share each locked
+// row. So only a foreign key or a common table makes a write wait for a delete.
+ForeignWaits foreign_waits(const Store& own, const Store& other) {
+  const CatalogedMap later{1, &own, own.catalog()}, earlier{2, &other, other.catalog()};
+  if (later.catalog == nullptr || own.source.kind != other.source.kind) return {};
+  if (earlier.catalog == nullptr) {
+    const bool cascades =
+        later.runs_code(OutboxStep::Kind::kDelete) || !later.catalog->reached.empty();
+    return {.deletes = cascades && other.write_outage().empty(),
+            .steps = !later.catalog->related.empty() && other.stats().is_up};
+  }
+  if (!own.shares_database_with(other)) return {};
+  const bool is_known =
+      !is_any_table(earlier.catalog->reached) && !is_any_table(later.catalog->tables);
+  return {
+      .deletes = later.reaches(earlier),
+      .steps = is_known && (have_common_table(later.catalog->tables, earlier.catalog->reached) ||
+                            later.shares_rows_with(earlier))};
 }
 
 }  // namespace cobnut::store

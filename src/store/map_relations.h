@@ -31,4 +31,11 @@ struct MapRelations {
   std::array<std::bitset<kMapNumbers>, kMapNumbers> reached;
 };
 
+// Which steps of a map wait for the earlier write-behinds of a map that has another writer (O27).
+struct ForeignWaits {
+  bool deletes = false;  // Its deletes wait for all of them.
+  bool steps = false;    // All its steps wait for their deletes.
+};
+ForeignWaits foreign_waits(const Store& own, const Store& other);
+
 }  // namespace cobnut::store

@@ -16,6 +16,16 @@
 
 namespace cobnut::store {
 
+// What the writer knows of the table cobnut_writers, as one map's session sees it.
+struct WritersTableState {
+  enum State : uint8_t { kUnknown, kUsable, kUnusable };
+  State state = kUnknown;
+  uint64_t session_number = 0;  // the session in which it has looked
+  int64_t looked_ms = 0;
+  bool has_refused_rows = false;  // whether the last adoption has found a flaw
+  bool has_failed_mark = false;   // whether a mark has failed since the last stored batch
+};
+
 struct MapWriter {
   MapWriter(StoreContext& its_context, WriterConnections& connections, uint64_t id,
             std::function<void()> wake_loader, std::shared_ptr<WakeEvent> wakes)
@@ -46,6 +56,7 @@ struct MapWriter {
   MapNumber number = kNoMap;                    // It is kNoMap until the map is in force.
   std::shared_ptr<const TableCatalog> catalog;  // the catalog behind the queue's relations
   std::string logged_relations;                 // what log_relations() has last said of this map
+  WritersTableState table;
   uint64_t known_session = 0;  // the session number that the scheduler has last seen
   // Whether the outbox may have entries that need no more sending, but could not be removed yet.
   bool has_answered_entries = false;

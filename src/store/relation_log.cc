@@ -18,8 +18,7 @@ void add_name(std::string& names, const Store& store) {
 void log_relations(const Server& server, const Store& store,
                    const std::array<Store*, kMapNumbers>& stores,
                    const std::bitset<kMapNumbers>& reached, std::string& logged) {
-  const auto catalog = store.catalog();
-  if (catalog == nullptr) return;
+  if (store.catalog() == nullptr) return;
   std::string awaited, apart;
   bool is_unsafe = false;
   for (MapNumber map = 0; map < kMapNumbers; map++) {
@@ -28,8 +27,7 @@ void log_relations(const Server& server, const Store& store,
     is_unsafe |= stores[map]->source.write == StoreWrite::kBehind && server.cluster.shows_slots();
   }
   for (const StorePointer& other : server.stores.all()) {
-    const auto its = other->writes() && other->marks != store.marks ? other->catalog() : nullptr;
-    if (its != nullptr && !its->database.empty() && its->database == catalog->database &&
+    if (other->writes() && other->marks != store.marks && other->shares_database_with(store) &&
         store.table.is_linked.load())
       add_name(apart, *other);
   }
@@ -45,7 +43,8 @@ void log_relations(const Server& server, const Store& store,
   }
   if (apart.empty()) return;
   log::warning("store",
-               "the writes of map '%s' keep no order with those of %s in the same database. Give "
+               "the writes of map '%s' keep no order with those of %s in the same database, except "
+               "that of deletes. Give "
                "these maps the same store-address, credentials and store-writer",
                name.c_str(), apart.c_str());
 }

@@ -60,8 +60,10 @@ void BatchSize::note_passed(size_t keys, int64_t took_ms) {
   if (singles_ > 0) singles_--;
 }
 
-void BatchSize::note_failed(size_t keys) {
-  if (keys > 1) keys_ = (keys + 1) / 2;
+// The rest of its requests may have made the batch larger than the limit, which must still shrink.
+void BatchSize::note_failed(size_t keys, uint64_t request) {
+  if (keys > 1) keys_ = ((request != 0 ? keys : std::min(keys, keys_)) + 1) / 2;
+  if (keys > 1 && request != 0) split_request_ = request;
   has_failed_ = true;
   if (singles_ > 0) singles_--;
 }

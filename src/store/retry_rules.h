@@ -64,7 +64,12 @@ class BatchSize {
 
   size_t keys() const { return singles_ > 0 ? 1 : keys_; }
   void note_passed(size_t keys, int64_t took_ms);
-  void note_failed(size_t keys);
+  // `request` has made all steps of the batch, or is 0. It is then the only one that may be split.
+  void note_failed(size_t keys, uint64_t request = 0);
+  // Whether a batch that has a step of this request should have them all.
+  bool keeps_whole(uint64_t request) const {
+    return singles_ == 0 && request != 0 && request != split_request_;
+  }
   // The database has cut off a slow statement of the batch. If the batch was small, its keys are
   // now sent one by one.
   void note_cut_off(size_t keys);
@@ -73,6 +78,7 @@ class BatchSize {
   size_t keys_ = kKeysMax;
   bool has_failed_ = false;  // whether the last batch has failed
   size_t singles_ = 0;       // how many of the next batches have only one key
+  uint64_t split_request_ = 0;
 };
 
 // How long a SQL database may spend on a batch.

@@ -22,6 +22,14 @@ constexpr uint32_t kFailedKeysMax = 8;
 using Answer = OutboxEntry::Answer;
 using FailureKind = StoreFailure::Kind;
 
+constexpr char kOrOwnTrigger[] = ", or a trigger of an earlier write in this request has";
+
+bool follows_own_trigger(const SentStep& sent, const StepBatch& batch) {
+  return std::any_of(batch.steps.data(), &sent, [&](const SentStep& earlier) {
+    return earlier.item.unit == sent.item.unit && earlier.map->store.table.may_change_values();
+  });
+}
+
 }  // namespace
 
 // Calls f(Held&) for each step that is still in its outbox, and clears its is_under_way first.
@@ -46,19 +54,30 @@ void Settlement::for_each_held(std::span<SentStep> steps, uint64_t role_epoch, F
                   // have read the row from before that write, so the load and the key are
                   // discarded.
                   shard.fetches.cancel(sent.key);
-                  if (!is_paused(shard)) sent.map->context.forget(shard, Key(sent.key), effects);
+                  if (!is_paused(*sent.map, shard.keyspace.clock_ms()))
+                    sent.map->context.forget(shard, Key(sent.key), effects);
                 });
 }
 
-bool Settlement::is_paused(const Shard& shard) const {
-  return server_.pauses_writes(shard.keyspace.clock_ms());
+// A map that records its attempts must also record their outcomes, or else send nothing. So only a
+// handover pauses it, and its outbox drains during CLIENT PAUSE.
+bool Settlement::is_paused(const MapWriter& map, int64_t now_ms) const {
+  if (has_ticket_ && server_.stores.batches.are_awaited(now_ms)) return false;
+  return records_attempts(map.store) ? server_.hands_over() : server_.pauses_writes(now_ms);
 }
 
-void Settlement::release(StepBatch& batch) {
-  for_each_held(batch.steps, batch.role_epoch, [](Held&) {});
+bool Settlement::is_paused(const Held& held) const {
+  return is_paused(*held.sent.map, held.shard.keyspace.clock_ms());
+}
+
+void Settlement::release(StepBatch& batch, bool is_in_doubt) {
+  for_each_held(batch.steps, batch.role_epoch, [&](Held& held) {
+    if (is_in_doubt) note_doubt(held);
+  });
 }
 
 bool Settlement::settle(StepBatch& batch, bool is_rolled_back) {
+  has_ticket_ = batch.ticket != nullptr;
   bool is_key_specific = true;
   for (const SentStep& sent : batch.steps) {
     const MaybeStoreFailure& failed = sent.result.failed;
@@ -70,16 +89,17 @@ bool Settlement::settle(StepBatch& batch, bool is_rolled_back) {
     const MaybeStoreFailure& failed = held.sent.result.failed;
     if (!failed) return note_stored(held);
     if (!is_rolled_back && leaves_doubt(held.sent.map->store.source, *failed, batch.steps.size())) {
-      held.step->is_in_doubt = true;
-      if (ChangeQueue::Item* const item = queue_.find(held.step->id)) item->is_in_doubt = true;
+      const Attempt* const attempt = held.sent.map->session.attempts.open(batch.session);
+      attempt != nullptr && attempt->uses_table ? held.keep_under_way() : note_doubt(held);
     }
     if (failed->kind == FailureKind::kChanged) {
-      note_changed(held);
+      note_changed(held, batch);
     } else {
       note_failure(held);
     }
   };
   for_each_held(batch.steps, batch.role_epoch, settle_step);
+  has_ticket_ = false;
   std::bitset<kMapNumbers> noted;
   for (const SentStep& sent : batch.steps) {
     if (!noted[sent.item.map]) sent.map->store.note_change();
@@ -99,6 +119,7 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   ChangeQueue::Trouble& trouble = queue_.trouble_of(sent.item.unit);
   trouble.retry_state.slow_ms = batch.cut_off_ms;
   trouble.refused_number = sent.number;
+  trouble.note_delay(sent.key, batch.began_us / 1000);
   map.context.health.note_error(failure.cause);
   if (failure.kind == FailureKind::kRefused) {
     judge_refusal(sent, batch);
@@ -159,9 +180,15 @@ void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
 
 // ---- one step
 
+void Settlement::note_doubt(Held& held) {
+  held.step->is_in_doubt = true;
+  if (ChangeQueue::Item* const item = queue_.find(held.step->id)) item->is_in_doubt = true;
+}
+
 void Settlement::note_stored(Held& held) {
   OutboxEntry& entry = held.entry;
   MapWriter& map = *held.sent.map;
+  if (records_attempts(map.store) && is_paused(held)) return held.keep_under_way();
   if (queue_.find_trouble(held.sent.item.unit) != nullptr || held.step->is_held)
     server_.stores.recovered_writes.fetch_add(1);
   queue_.remove(held.step->id);
@@ -170,11 +197,11 @@ void Settlement::note_stored(Held& held) {
   entry.settle_tickets(held.step->number, {});
   const bool is_last = held.is_last();
   remove_outbox_steps(server_, held.key, held.step->order,
-                      is_paused(held.shard) ? nullptr : held.effects);
+                      is_paused(held) ? nullptr : held.effects);
   if (is_last) {
     // A trigger may have changed the value, and the next patch must build on the new one (O19).
     entry.lacks_defaults |=
-        !map.is_through() && map.store.table.writes_run_code.load() &&
+        !map.is_through() && map.store.table.may_change_values() &&
         !std::ranges::all_of(held.sent.change->bases, &RowChange::Basis::is_sum);
     entry.answer = Answer::kStored;
     entry.outcome = {};
@@ -211,7 +238,7 @@ void Settlement::note_failure(Held& held) {
 }
 
 // Handles a step whose row no longer has the value that the step has built on (O19).
-void Settlement::note_changed(Held& held) {
+void Settlement::note_changed(Held& held, const StepBatch& batch) {
   const SentStep& sent = held.sent;
   ChangeQueue::Item* const item = queue_.find(sent.item.id);
   if (sent.result.changed.empty() || item == nullptr || held.entry.is_outdated()) return;
@@ -220,7 +247,7 @@ void Settlement::note_changed(Held& held) {
       skip_stored_cells(outbox, held.entry, *held.step, sent.result.changed))
     return;
   const bool may_recompute = !held.entry.is_through && !held.step->is_in_doubt;
-  if (may_recompute && is_paused(held.shard)) {
+  if (may_recompute && is_paused(held)) {
     queue_.trouble_of(item->unit).retry_state.retry_ms = monotonic_clock_ms() + kPauseRetryMs;
   } else if (may_recompute && recompute_sums(outbox, held.key, *held.step, sent.result.changed)) {
     record_outbox_entry(server_, held.key, held.effects);
@@ -231,7 +258,9 @@ void Settlement::note_changed(Held& held) {
     if (item->was_recomputed) queue_.trouble_of(item->unit);
     item->was_recomputed = true;
   } else if (held.entry.is_through) {
-    queue_.doom(item->unit, *sent.result.failed);
+    StoreFailure failure = *sent.result.failed;
+    if (follows_own_trigger(sent, batch)) failure.cause += kOrOwnTrigger;
+    queue_.doom(item->unit, failure);
   } else if (held.step == held.entry.steps.begin()) {
     held.step->is_held = true;
     held.step->is_refused = true;
@@ -252,6 +281,7 @@ void Settlement::join_next(Held& held) {
   const bool are_both_plain = step.kind == OutboxStep::Kind::kPlain && next.kind == step.kind;
   if (!next.is_delete() && !are_both_plain) next.kind = OutboxStep::Kind::kStructural;
   next.is_in_doubt |= step.is_in_doubt;
+  if (next.is_in_doubt) held.sent.map->session.attempts.note_doubt(next.order);
   next.is_held = step.is_held;
   next.since_ms = step.since_ms;
   const std::optional<ChangeQueue::Trouble> trouble = queue_.retries_of(step.id);
@@ -327,7 +357,7 @@ void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
 // master's batch may still reach the store.
 void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
-  if (is_paused(shard)) {
+  if (is_paused(map, shard.keyspace.clock_ms())) {
     map.has_answered_entries = true;
     return;
   }

@@ -18,8 +18,8 @@ class Settlement {
   // `is_rolled_back` says that a failed batch has certainly stored nothing. Returns false if the
   // store, and not a key, seems to be to blame for a failure. REQUIRES: each step has its result.
   bool settle(StepBatch& batch, bool is_rolled_back);
-  // Makes the steps of a batch that was not sent pending again.
-  void release(StepBatch& batch);
+  // Makes the steps of a batch pending again. It was not stored, or else it is in doubt.
+  void release(StepBatch& batch, bool is_in_doubt = false);
   // Fails the clients of a write-through, or sets a write-behind aside. REQUIRES: the batch has one
   // unit, which is doomed.
   void give_up(StepBatch& batch);
@@ -37,6 +37,7 @@ class Settlement {
     OutboxEntry& entry;
     std::list<OutboxStep>::iterator step;
 
+    void keep_under_way() { step->is_under_way = sent.is_kept_under_way = true; }
     bool is_last() const { return step->number == entry.number; }
   };
   template <typename F>
@@ -45,17 +46,20 @@ class Settlement {
   bool judge_unit(const SentStep& sent, const StepBatch& batch);
   void judge_refusal(const SentStep& sent, const StepBatch& batch);
   void note_stored(Held& held);
+  void note_doubt(Held& held);
   void note_failure(Held& held);
-  void note_changed(Held& held);
+  void note_changed(Held& held, const StepBatch& batch);
   void join_next(Held& held);
   void set_aside(Held& held, const std::string& cause);
   void fail_clients(Held& held, const StoreFailure& failure);
   void settle_entry(MapWriter& map, Shard& shard, const Key& key, Effects* effects);
-  bool is_paused(const Shard& shard) const;
+  bool is_paused(const MapWriter& map, int64_t now_ms) const;
+  bool is_paused(const Held& held) const;
 
   Server& server_;
   ChangeQueue& queue_;
   const std::atomic<bool>& stops_;
+  bool has_ticket_ = false;  // whether the batch that is being settled has one (O26)
 };
 
 }  // namespace cobnut::store

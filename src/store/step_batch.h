@@ -24,6 +24,8 @@ struct SentStep {
   bool has_dropped_fields = false;  // whether fields of dropped columns were left out of `change`
   RowWriteResult result;
   bool is_judged = false;  // whether it has passed, or has failed through its own unit's fault
+  // Whether its outcome is unknown, or could not be recorded. It then waits for the AttemptKeeper.
+  bool is_kept_under_way = false;
 
   // REQUIRES: the step has its result.
   bool has_passed() const { return !result.failed; }
@@ -45,6 +47,14 @@ struct StepBatch {
   uint64_t role_epoch = 0;
   AwaitedPositions needs;  // what the disk and the backups must have before it is sent
   WriteTransaction transaction;
+
+  // -- store/attempts/attempt_keeper.h sets these four.
+  BatchesUnderWay::Ticket ticket;  // It is nullptr if the batch has begun during a handover.
+  size_t session = 0;
+  std::vector<MapWriter*> attempting;  // the maps that have an attempt in this batch
+  uint64_t record_position = 0;        // The AOF must be synced up to here, whatever its policy is.
+
+  MapAttempts::Outcome outcome = MapAttempts::Outcome::kNotStored;  // BatchJudge sets it.
   int64_t began_us = 0;
   // How long the last attempt ran before the database cut it off, or 0 if it did not. Once the
   // answer has come, that attempt is this batch.

@@ -19,6 +19,7 @@ StoreFailure failure_in(Bytes error) {
   StoreFailure failure{code == "FENCED"                           ? Failure::kFenced
                        : code == "FAILED"                         ? Failure::kFailed
                        : code == "LATER"                          ? Failure::kTryAgain
+                       : code == "UNMARKED"                       ? Failure::kUnmarked
                        : code == "SLOWDOWN"                       ? Failure::kSlowDown
                        : std::ranges::count(kAwayCodes, code) > 0 ? Failure::kUnavailable
                                                                   : Failure::kRefused};

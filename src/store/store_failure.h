@@ -19,6 +19,7 @@ struct StoreFailure {
     kFailed,    // The cause may lie in a key or in the store.
     kTryAgain,  // A row is locked, or the store has not begun the request.
     kSlowDown,  // The store asks for fewer requests.
+    kUnmarked,  // The batch could not leave its id in cobnut_writers, and is rolled back.
   };
   Kind kind;
   std::string cause;

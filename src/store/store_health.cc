@@ -1,5 +1,7 @@
 #include "store/store_health.h"
 
+#include <utility>
+
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -57,7 +59,6 @@ void StoreHealth::note_error(const std::string& cause) {
 
 // The log gets one line a second at most. MAP.STORE lists all keys that are set aside.
 void StoreHealth::note_refusal(const std::string& key, const std::string& cause) {
-  constexpr size_t kKeyShown = 128;
   rows_refused_.fetch_add(1);
   const int64_t now_ms = monotonic_clock_ms();
   MutexLock lock(mutex_);
@@ -66,7 +67,8 @@ void StoreHealth::note_refusal(const std::string& key, const std::string& cause)
   refusal_logged_ms_ = now_ms;
   lock.unlock();
   log::warning("store", "the store of map '%s' has refused the key '%s': %s", shown_name_.c_str(),
-               log::user_data(key, kKeyShown).c_str(), log::user_data(cause, cause.size()).c_str());
+               log::user_data(key, kKeyShownInLog).c_str(),
+               log::user_data(cause, cause.size()).c_str());
 }
 
 void StoreHealth::set_fenced(bool fenced) {
@@ -75,6 +77,32 @@ void StoreHealth::set_fenced(bool fenced) {
                "another server writes to the store of map '%s' under the same name, so this one "
                "sends nothing. Give them different store-writer names, or send MAP.STORE "
                "RETRY to the one that should write",
+               shown_name_.c_str());
+}
+
+void StoreHealth::set_writers_flaw(const std::string& warning) {
+  MutexLock lock(mutex_);
+  if (std::exchange(writers_flaw_, warning) == warning) return;
+  lock.unlock();
+  if (warning.empty())
+    return log::info("store", "map '%s' uses the table cobnut_writers now", shown_name_.c_str());
+  log::warning("store", "the writer of '%s': %s", shown_name_.c_str(), warning.c_str());
+}
+
+void StoreHealth::set_held_up(const std::string& key) {
+  MutexLock lock(mutex_);
+  const bool was_held_up = !std::exchange(held_up_by_, key).empty();
+  lock.unlock();
+  if (was_held_up || key.empty()) return;
+  log::warning("store", "the writes of map '%s' are held up by '%s', which the store does not take",
+               shown_name_.c_str(), log::user_data(key, kKeyShownInLog).c_str());
+}
+
+void StoreHealth::note_lost_commits() {
+  lost_commits_.fetch_add(1);
+  log::warning("store",
+               "the database of map '%s' has lost commits: it lacks writes that it had confirmed, "
+               "as after a restore or a failover to a standby that was behind",
                shown_name_.c_str());
 }
 
@@ -93,6 +121,9 @@ StoreStats StoreHealth::stats() const {
   return {.is_up = !is_failing(kLoads) && !is_failing(kWrites),
           .is_fenced = is_fenced(),
           .last_error = last_error_,
+          .writers_flaw = writers_flaw_,
+          .held_up_by = held_up_by_,
+          .lost_commits = lost_commits_.load(),
           .loads = loads.load(),
           .rows_written = rows_written.load(),
           .rows_refused = rows_refused_.load(),

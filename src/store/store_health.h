@@ -14,6 +14,8 @@
 
 namespace cobnut::store {
 
+constexpr size_t kKeyShownInLog = 128;  // bytes
+
 class StoreHealth {
  public:
   explicit StoreHealth(const std::string& map_name);
@@ -37,6 +39,10 @@ class StoreHealth {
   void note_error(const std::string& cause);  // Records an error that is not the store's fault.
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
+  // An empty text clears these two.
+  void set_writers_flaw(const std::string& warning);  // why cobnut_writers cannot be used
+  void set_held_up(const std::string& key);           // the key for whose write others wait
+  void note_lost_commits();  // The database lacks a batch that it has confirmed.
 
   bool is_failing(Side side) const { return failures_in_a_row_[side].load() > 0; }
   bool is_fenced() const { return is_fenced_.load(); }
@@ -53,10 +59,11 @@ class StoreHealth {
   const std::string shown_name_;
   std::array<std::atomic<uint32_t>, 2> failures_in_a_row_{};
   std::array<std::atomic<uint64_t>, 2> requests_{}, requests_us_{};
-  std::atomic<uint64_t> failures_{0}, rows_refused_{0};
+  std::atomic<uint64_t> failures_{0}, rows_refused_{0}, lost_commits_{0};
   std::atomic<bool> is_fenced_{false};
   mutable Mutex mutex_;
   std::string last_error_ GUARDED_BY(mutex_);
+  std::string writers_flaw_ GUARDED_BY(mutex_), held_up_by_ GUARDED_BY(mutex_);
   int64_t refusal_logged_ms_ GUARDED_BY(mutex_) = 0;
   // When the last failure of writes came that was counted towards an outage.
   int64_t counted_ms_ GUARDED_BY(mutex_) = 0;

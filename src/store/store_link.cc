@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "store_protocol/store_protocol.h"
 #include "types/json/pack.h"
 
@@ -263,6 +264,8 @@ void StoreLink::begin_write(WriteTransaction& transaction) {
     add({"MULTI"});
   }
   if (transaction.may_reorder) add({"REORDER"});
+  for (const AttemptMark& mark : transaction.marks)
+    add({"MARK", mark.name, mark.session, mark.owner, mark.predecessor, mark.id});
   for (const auto& [link, key] : transaction.kept) {
     link->add_use();
     add({"KEEP", link->row_key(key)});
@@ -375,6 +378,26 @@ MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
               texts_of(parts[2]),         texts_of(parts[3]),
               texts_of(parts[4]),         parts[5].integer != 0,
               texts_of(parts[6]),         columns_in(texts_of(parts[7]))};
+  return std::nullopt;
+}
+
+MaybeStoreFailure StoreLink::inspect_writers(std::string* flaw) {
+  add({"WRITERS"});
+  if (MaybeStoreFailure failed = exchange()) return failed;
+  *flaw = replies_[0].is(Reply::kBulk) ? printable(replies_[0].text) : "";
+  return std::nullopt;
+}
+
+MaybeStoreFailure StoreLink::adopt(Bytes name, Bytes owner, Bytes new_id,
+                                   std::array<std::string, kWriterSessions>* ids,
+                                   std::string* flaw) {
+  add({"ADOPT", name, owner, new_id});
+  if (MaybeStoreFailure failed = exchange()) return failed;
+  const ParsedReply& reply = replies_[0];
+  *flaw = reply.is(Reply::kBulk) ? printable(reply.text) : "";
+  if (!flaw->empty()) return std::nullopt;
+  if (!has_only_texts(reply) || reply.elements.size() != ids->size()) return broken(kUnexpected);
+  std::ranges::move(texts_of(reply), ids->begin());
   return std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 // except begin_write(). Owner: one thread.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +17,7 @@
 #include "store/store_connection.h"
 #include "store/store_failure.h"
 #include "store/store_program.h"
+#include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 
@@ -42,6 +44,7 @@ struct WriteTransaction {
   std::vector<std::pair<StoreLink*, Bytes>> kept;
   // Whether the store may retry a refused write after the later writes of the transaction.
   bool may_reorder = false;
+  std::vector<AttemptMark> marks;
   WriteLimits limits;
 };
 
@@ -90,6 +93,12 @@ class StoreLink {
   // them.
   MaybeStoreFailure columns(std::optional<std::vector<std::string>>* names);
   MaybeStoreFailure catalog(TableCatalog* catalog);  // REQUIRES: knows_claims()
+  // These two set `flaw` to a warning if cobnut_writers cannot be used, and else clear it.
+  // REQUIRES: knows_claims()
+  MaybeStoreFailure inspect_writers(std::string* flaw);
+  // Gives the rows of the name to the owner, and reads their ids. A missing row gets `new_id`.
+  MaybeStoreFailure adopt(Bytes name, Bytes owner, Bytes new_id,
+                          std::array<std::string, kWriterSessions>* ids, std::string* flaw);
   // Reads one page of the table's keys. A scan begins and ends with the cursor "0".
   MaybeStoreFailure scan(std::string* cursor, size_t count, std::vector<std::string>* keys);
   // Returns true if the connection on which this link has fenced is gone.

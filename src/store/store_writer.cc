@@ -51,7 +51,7 @@ void StoreWriter::note_stop() {
 
 int64_t StoreWriter::round() {
   update_maps();
-  judge_ended_slow_write();
+  judge(sender_.take_ended_slow_write());
   const uint64_t role_epoch = server_.replication.role_epoch.load();
   follow_role(role_epoch);
   const int64_t session_sleep_ms = advance_sessions(role_epoch);
@@ -76,6 +76,9 @@ void StoreWriter::follow_role(uint64_t role_epoch) {
     writer_.queue.remove_map(map->number);
     map->session.recover_outbox();
     map->has_answered_entries = true;
+    map->store.progress.first_step.store(0);
+    map->store.progress.first_delete.store(0);
+    map->context.health.set_held_up({});
   }
   scanner_.rewind();
   writer_.settled_position = 0;
@@ -94,18 +97,19 @@ bool StoreWriter::may_send(uint64_t role_epoch) const {
 int64_t StoreWriter::send_batch(std::vector<ChangeQueue::Item> items, uint64_t role_epoch) {
   StepBatch batch = builder_.build(std::move(items), role_epoch);
   if (batch.steps.empty()) return 0;
-  if (!sender_.await_durability(batch)) {
+  if (!keeper_.begin_attempts(batch) || !sender_.await_durability(batch)) {
     writer_.settlement.release(batch);
+    keeper_.end_attempts(batch);
     return kWriterSoonMs;
   }
-  std::optional<StepBatch> answered = sender_.send(std::move(batch));
-  if (answered) judge_.judge(*answered);
+  judge(sender_.send(std::move(batch)));
   return 0;
 }
 
-void StoreWriter::judge_ended_slow_write() {
-  std::optional<StepBatch> answered = sender_.take_ended_slow_write();
-  if (answered) judge_.judge(*answered);
+void StoreWriter::judge(std::optional<StepBatch> answered) {
+  if (!answered) return;
+  judge_.judge(*answered);
+  keeper_.end_attempts(*answered);
 }
 
 // ---- The maps
@@ -150,7 +154,7 @@ void StoreWriter::update_maps() {
 // The slow write may refer to the map. Closing its connection ends it at once.
 void StoreWriter::remove_map(MapWriter& map) {
   if (writer_.slow_write || maps_.size() == 1) writer_.connections.close();
-  judge_ended_slow_write();
+  judge(sender_.take_ended_slow_write());
   map.session.release();
   map.left.close();
 }
@@ -199,6 +203,7 @@ int64_t StoreWriter::advance_sessions(uint64_t role_epoch) {
     if (had_no_session_yet && map->session.is_open()) {
       for (MapWriter* other : prepared) other->session.note_success();
     }
+    if (!wait_ms) keeper_.advance(*map, role_epoch);
     if (wait_ms) sleep_ms = std::min(sleep_ms, *wait_ms);
     writer_.queue.maps[map->number].is_open = !wait_ms;
   }

@@ -8,6 +8,7 @@
 //   OutboxScanner   adds the new steps of the outboxes to the queue    store/writer/
 //   StepScheduler   chooses the steps that are due
 //   BatchBuilder    takes their changes, and marks them as under way
+//   AttemptKeeper   records the attempt, and recovers a lost answer    store/attempts/
 //   BatchSender     waits until the changes are durable, and sends them
 //   BatchJudge      reads the answer, and decides who is to blame for a failure
 //   Settlement      updates the outboxes, and answers waiting clients  store/settlement.h
@@ -22,6 +23,7 @@
 
 #include "base/mutex.h"
 #include "base/worker.h"
+#include "store/attempts/attempt_keeper.h"
 #include "store/writer/batch_builder.h"
 #include "store/writer/batch_judge.h"
 #include "store/writer/batch_sender.h"
@@ -53,7 +55,7 @@ class StoreWriter final : public OutboxWriter {
   void follow_role(uint64_t role_epoch);
   bool may_send(uint64_t role_epoch) const;
   int64_t send_batch(std::vector<ChangeQueue::Item> items, uint64_t role_epoch);
-  void judge_ended_slow_write();
+  void judge(std::optional<StepBatch> answered);
 
   void update_maps();
   void remove_map(MapWriter& map);
@@ -76,6 +78,7 @@ class StoreWriter final : public OutboxWriter {
   OutboxScanner scanner_{writer_};
   StepScheduler scheduler_{writer_, scanner_};
   BatchBuilder builder_{writer_};
+  AttemptKeeper keeper_{writer_};
   BatchSender sender_{writer_};
   BatchJudge judge_{writer_};
   // It owns all maps of the writer, also those that are not in force yet.

@@ -10,6 +10,7 @@
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/sliced_walk.h"
 #include "server_state/mirror.h"
+#include "store/attempts/attempt_log.h"
 
 namespace cobnut::store {
 namespace {
@@ -29,28 +30,37 @@ void make_step(Server& server, Shard& shard, const Key& key, Effects* effects) {
   if (server.stores.of(entry.map)->source.is_sql()) record_outbox_entry(server, key, effects);
 }
 
-// Any step may have been sent in an earlier role, whose answer was not noted. So all steps are in
-// doubt (O14).
-void recover_steps(Server& server, Shard& shard, MapNumber map, Effects* effects) {
+bool is_stale(const OutboxEntry& entry, const Takeover& how) {
+  return !how.stale_reason.empty() &&
+         (entry.steps.empty() || entry.steps.front().order <= how.stale_until);
+}
+
+// A step may have been sent in an earlier role, whose answer was not noted. The steps of an open
+// attempt stay under way until its outcome is known. Others are unsent, or else in doubt (O23).
+void recover_steps(StoreContext& context, Shard& shard, MapNumber map, const Takeover& how,
+                   MapAttempts& attempts, Effects* effects) {
   for (const auto& [name, entry] : shard.outbox.entries()) {
     if (entry.map != map || entry.change == nullptr) continue;
-    if (!entry.has_steps() && entry.answer == OutboxEntry::Answer::kNone)
-      make_step(server, shard, Key(name, entry.position), effects);
+    const bool lacks_steps = !entry.has_steps() && entry.answer == OutboxEntry::Answer::kNone;
+    const bool is_unknown = lacks_steps || !records_attempts(context.store) ||
+                            entry.is_outdated() || is_stale(entry, how);
+    if (lacks_steps) make_step(context.server, shard, Key(name, entry.position), effects);
     for (const OutboxStep& each : entry.steps) {
       OutboxStep& step = *shard.outbox.find_step(each.order)->step;
-      step.is_under_way = false;
-      step.is_in_doubt = true;
+      step.is_under_way = attempts.holds_step(step.order);
+      step.is_in_doubt = is_unknown || attempts.is_in_doubt(step.order);
+      if (is_unknown) attempts.note_doubt(step.order);
     }
   }
 }
 
 // A write-through of a predecessor has no value. Its entry stays until the writer has fenced.
 // Returns how many entries it has set aside.
-size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes stale_reason,
+size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, const Takeover& how,
                      Effects* effects) {
   std::vector<std::string> names;
   for (const auto& [name, entry] : shard.outbox.entries()) {
-    if (entry.map == map && (!stale_reason.empty() || shard.outbox.unsent(name) == nullptr))
+    if (entry.map == map && (is_stale(entry, how) || shard.outbox.unsent(name) == nullptr))
       names.push_back(name);
   }
   size_t set_aside = 0;
@@ -64,7 +74,7 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, Bytes s
                            {"another server may have taken over: the write is given up"});
       });
     } else if (!entry.is_outdated()) {
-      set_outbox_entry_aside(context.server, key, stale_reason, effects);
+      set_outbox_entry_aside(context.server, key, how.stale_reason, effects);
       set_aside++;
     }
     context.forget(shard, key, effects);
@@ -133,7 +143,8 @@ bool drop_all_rows(StoreContext& context, uint64_t role_epoch) {
   return true;
 }
 
-bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) {
+bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how,
+               MapAttempts& attempts) {
   size_t set_aside = 0;
   bool may = true;
   for (size_t i = 0; i < context.server.shards.size() && may; i++) {
@@ -141,8 +152,8 @@ bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how) 
         context.change_own_shard(i, role_epoch, [&](Shard& shard, MapNumber map, Effects* effects) {
           shard.fetches.cancel_if(
               [&](Bytes key) { return context.server.stores.of_key(0, key) == &context.store; });
-          recover_steps(context.server, shard, map, effects);
-          set_aside += judge_entries(context, shard, map, how.stale_reason, effects);
+          recover_steps(context, shard, map, how, attempts, effects);
+          set_aside += judge_entries(context, shard, map, how, effects);
           if (WriteBasis::matters_to(context.store)) forget_origins(shard, map, how.keeps_keys);
         });
   }

@@ -4,6 +4,7 @@
 // for the map wait meanwhile.
 #pragma once
 
+#include "store/attempts/map_attempts.h"
 #include "store/store_context.h"
 
 namespace cobnut::store {
@@ -15,11 +16,13 @@ struct Takeover {
   // Why the outbox entries may be older than their rows too, or empty if they cannot be. With a
   // reason, each write-behind is set aside, and each write-through is given up.
   Bytes stale_reason;
+  uint64_t stale_until = UINT64_MAX;  // The reason holds for entries with a step up to this order.
 };
 
 // Returns false if it could not finish, because the role has changed or writes are paused. The
 // caller then calls it again.
-bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how);
+bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how,
+               MapAttempts& attempts);
 // Removes all keys of the map that have no unsent change. A takeover ends with this, and the reset
 // of a followed map uses it too. Returns false if it could not finish.
 bool drop_all_rows(StoreContext& context, uint64_t role_epoch);

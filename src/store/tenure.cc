@@ -56,6 +56,8 @@ Tenure::Tenure(Server& server, const Options& options)
   has_moved_ = fields["owner"] != owner_;
   was_current_ = is_readable && fields["current"] == "yes";
   replicas_ = replicas.value_or(0);
+  if (const std::optional<uint64_t> lineage = parse_uint(fields["lineage"]))
+    server_.stores.lineage.store(*lineage);
 }
 
 size_t Tenure::expected_replicas() const {
@@ -87,7 +89,7 @@ bool Tenure::is_current() const {
   if (server_.replication.is_replica.load()) return server_.cluster.has_bus();
   const bool is_trusted = role_epoch == stores.first_role_epoch
                               ? was_current_
-                              : stores.succession_in(role_epoch) != Succession::kSome;
+                              : stores.promotion_in(role_epoch).succession != Succession::kSome;
   for (const StorePointer& store : stores.all()) {
     const auto last = taken_over_.find(store->name);
     const bool has_led = last != taken_over_.end() && last->second == role_epoch;
@@ -129,7 +131,8 @@ void Tenure::note_takeover(const Store& store, uint64_t role_epoch) {
 void Tenure::save() {
   const std::string text = "format 1\nowner " + owner_ + "\ncurrent " +
                            (is_current() ? "yes" : "no") + "\nreplicas " +
-                           std::to_string(replicas_) + "\n";
+                           std::to_string(replicas_) + "\nlineage " +
+                           std::to_string(server_.stores.lineage.load()) + "\n";
   const int64_t now_ms = monotonic_clock_ms();
   if (text == saved_ || (failed_ms_ != 0 && now_ms - failed_ms_ < kSaveAgainMs)) return;
   if (saved_.empty() && access((directory_ + "/log").c_str(), F_OK) != 0) return;

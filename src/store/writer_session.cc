@@ -82,7 +82,7 @@ std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int
 std::optional<Takeover> WriterSession::judge_role(uint64_t role_epoch, int64_t now_ms) {
   const Stores& stores = server_.stores;
   if (role_epoch != stores.first_role_epoch) {
-    const Succession succession = stores.succession_in(role_epoch);
+    const Succession succession = stores.promotion_in(role_epoch).succession;
     const MapTablePointer maps = server_.maps.table();
     const bool is_backed = ((*maps)[maps->find(context_.store.name)].awaits & kAwaitsBackups) != 0;
     const bool has_all =
@@ -100,11 +100,18 @@ std::optional<Takeover> WriterSession::judge_role(uint64_t role_epoch, int64_t n
 }
 
 bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
-  if (!is_role_judged_) pending_takeover_ = judge_role(role_epoch, now_ms);
-  is_role_judged_ |= pending_takeover_.has_value();
-  if (!pending_takeover_) return is_role_judged_;
+  if (!is_role_judged_) {
+    pending_takeover_ = judge_role(role_epoch, now_ms);
+    if (!pending_takeover_) return false;
+    is_role_judged_ = true;
+    attempt_log.inherit(role_epoch, pending_takeover_->stale_reason.empty());
+    inherited_number_ = server_.stores.last_number();
+  }
+  if (!pending_takeover_) return true;
   context_.store.progress.taken_over.store(UINT64_MAX);
-  if (!take_over(context_, role_epoch, *pending_takeover_)) return false;
+  if (!take_over(context_, role_epoch, *pending_takeover_, attempts) ||
+      !attempt_log.write(role_epoch))
+    return false;
   // After note_takeover(), a restart trusts the AOF. So the records that set outdated entries aside
   // must be on disk first.
   const bool awaits_disk =
@@ -124,8 +131,9 @@ void WriterSession::recover_outbox() {
   if (is_role_judged_ && !pending_takeover_) pending_takeover_ = Takeover{.keeps_keys = true};
 }
 
-void WriterSession::suspect_other_writer() {
-  pending_takeover_ = Takeover{.stale_reason = outdated::kReplaced};
+void WriterSession::suspect_other_writer(uint64_t last_order) {
+  pending_takeover_ = Takeover{.stale_reason = outdated::kReplaced, .stale_until = last_order};
+  context_.store.progress.taken_over.store(UINT64_MAX);
 }
 
 // Checks whether a replica may have been promoted, and have written to the store, while this node
@@ -159,8 +167,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
   if (was_fenced && !forces_next_fence_ && !is_newcomer) return kIdleMs;
-  if (server_.pauses.now().has_any_of({PauseReason::kFailover, PauseReason::kClusterFailover}))
-    return kSoonMs;
+  if (server_.hands_over()) return kSoonMs;
   // The back-off lasts at most a second if clients wait, or if the store answers loads again.
   const bool is_patient = store.source.write == StoreWrite::kBehind && !server_.stores.drains() &&
                           context_.health.is_failing(StoreHealth::kLoads);
@@ -173,6 +180,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   }
   is_open_ = true;
   number_++;
+  number_at_open_ = server_.stores.last_number();
   refused_until_ms_ = 0;
   if (was_fenced) pending_takeover_ = Takeover{};
   if (!server_.cluster.has_bus() && !was_fenced) {
@@ -324,9 +332,8 @@ void WriterSession::step_down() {
     }
     forces_next_fence_ |= failed_ms_ > refused_until_ms_;
   } else if (!context_.health.is_fenced()) {
-    context_.store.progress.taken_over.store(UINT64_MAX);
-    context_.health.set_fenced(true);
     suspect_other_writer();
+    context_.health.set_fenced(true);
   }
 }
 

@@ -11,7 +11,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
+#include <utility>
 
+#include "store/attempts/attempt_log.h"
 #include "store/store_context.h"
 #include "store/takeover.h"
 
@@ -40,12 +43,17 @@ class WriterSession {
   // The session calls `wake_loader` when it has fenced, or has failed.
   WriterSession(StoreContext& context, WriterConnections& connections, uint64_t map_id,
                 std::function<void()> wake_loader)
-      : context_(context),
+      : attempt_log(context, attempts),
+        context_(context),
         server_(context.server),
         connections_(connections),
         wake_loader_(std::move(wake_loader)),
         link_(context.program, context.store, connections.first, map_id),
         second_(context.program, context.store, connections.second, map_id) {}
+
+  // Each takeover of a role begins these anew.
+  MapAttempts attempts;
+  AttemptLog attempt_log;
 
   // Takes the map over if the role is new, which needs no store. Returns how long to sleep before
   // the next call, or nothing if the caller may go on to advance().
@@ -62,6 +70,15 @@ class WriterSession {
   // Returns true if this node is still a serving master in this role, and the map is not stopping.
   bool leads(uint64_t role_epoch) const;
 
+  bool is_in_role(uint64_t role_epoch) const { return role_epoch_ == role_epoch; }
+  const std::string& fence_name() const { return fence_name_; }
+
+  // Returns the last sequence number that this role has inherited. Later calls return nothing.
+  std::optional<uint64_t> take_inherited_number() { return std::exchange(inherited_number_, {}); }
+  uint64_t number_at_open() const { return number_at_open_; }  // the last one before this session
+  // Sets aside the entries that have a step up to this order, and drops the keys without an entry.
+  void suspect_other_writer(uint64_t last_order = UINT64_MAX);
+
   StoreLink& link() { return connections_.has_second ? second_ : link_; }
   // Lets the second connection share the lock that the first one took when it fenced, so that it
   // may write this map too. Returns false if it cannot.
@@ -70,6 +87,7 @@ class WriterSession {
 
   // Closes the session after a batch of this map has failed in a way that ends sessions.
   void end(const StoreFailure& failure);
+  void fail(const StoreFailure& failure);  // The same after any other request.
   // Pings the store after such a failure, and returns true if this map's session is still open.
   bool survives();
   void note_success() { failures_ = 0; }  // Ends the back-off between attempts to open.
@@ -90,10 +108,8 @@ class WriterSession {
   bool check_gap(int64_t now_ms);
   void keep_alive(int64_t now_ms);
   void answer_columns(uint64_t query);
-  void fail(const StoreFailure& failure);
   void close();
   void step_down();
-  void suspect_other_writer();
   bool has_unsent_entries() const;  // Entries that are set aside do not count.
 
   StoreContext& context_;
@@ -107,6 +123,8 @@ class WriterSession {
   int64_t role_began_ms_ = 0;
   bool is_role_judged_ = false;  // whether it is decided what takeover this role needs
   std::optional<Takeover> pending_takeover_;
+  std::optional<uint64_t> inherited_number_;
+  uint64_t number_at_open_ = 0;
 
   bool is_open_ = false;
   bool forces_next_fence_ = false;

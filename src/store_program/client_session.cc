@@ -264,6 +264,8 @@ MaybeFailure ClientSession::run_other(Bytes name, Argv arguments) {
 MaybeFailure ClientSession::run_for_map(Bytes name, Argv arguments) {
   if (name == "SCAN") return scan(arguments);
   if (name == "CATALOG") return arguments.empty() ? tell_catalog() : wrong_arguments(name);
+  if (name == "WRITERS") return arguments.empty() ? tell_writers() : wrong_arguments(name);
+  if (name == "ADOPT") return adopt_writers(arguments);
   if (name == "FENCE" || name == "CLAIM" || name == "JOIN") return take_name(name, arguments);
   if (name == "HELLO") {
     return refused(unknown_command(name).text +
@@ -349,7 +351,29 @@ MaybeFailure ClientSession::tell_catalog() {
   return {};
 }
 
+MaybeFailure ClientSession::tell_writers() {
+  WritersFlaw flaw;
+  if (auto failure = map_->noted(map_->driver->inspect_writers(flaw))) return failure;
+  reply_flaw(flaw);
+  return {};
+}
+
+MaybeFailure ClientSession::adopt_writers(Argv arguments) {
+  if (arguments.size() != 3) return wrong_arguments("ADOPT");
+  if (settings().is_read_only) return refused("this store is read-only");
+  Adoption adoption{std::string(arguments[0]), std::string(arguments[1]),
+                    std::string(arguments[2])};
+  map_->settings.timeouts = {};
+  if (auto failure = map_->noted(map_->driver->adopt_writers(adoption))) return failure;
+  adoption.flaw.cause.empty() ? reply_array(adoption.ids) : reply_flaw(adoption.flaw);
+  return {};
+}
+
 // ---- Replies
+
+void ClientSession::reply_flaw(const WritersFlaw& flaw) {
+  flaw.cause.empty() ? reply("+OK\r\n") : reply_bulk(flaw.text());
+}
 
 void ClientSession::reply(Bytes bytes) {
   if (output_.size() + bytes.size() > kOutputBytesMax) flush();

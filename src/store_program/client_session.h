@@ -63,6 +63,9 @@ class ClientSession {
   MaybeFailure take_name(Bytes command, Argv arguments);
   MaybeFailure scan(Argv arguments);
   MaybeFailure tell_catalog();
+  MaybeFailure tell_writers();
+  MaybeFailure adopt_writers(Argv arguments);
+  void reply_flaw(const WritersFlaw& flaw);
   MaybeFailure begin_transaction(Argv arguments);
   void queue(Bytes name, Argv arguments);
   MaybeFailure commit(QueuedWrites& writes);

@@ -2,6 +2,7 @@
 // which only that client's thread uses. It connects when it is needed, and again after a failure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -29,6 +30,7 @@ struct Failure {
     kFailed,    // the cause may be a key, a value or the store
     kTryAgain,  // some keys must wait: a row is locked, or a request was not sent
     kSlowDown,  // the store asks for fewer requests
+    kUnmarked,  // the transaction could not leave its id in cobnut_writers, and is rolled back
   };
   // What it ends if several maps share the session. kMisconfigured usually concerns only the map.
   enum Extent : uint8_t {
@@ -99,7 +101,7 @@ struct Write {
 
   // The driver sets these.
   bool found = false;         // the write has changed a row
-  bool has_defaults = false;  // the database has filled fields that the write did not name
+  bool has_defaults = false;  // the database has filled further fields, or has changed a value
   MaybeFailure failure;       // only this write has failed, in a store without transactions
 };
 
@@ -108,6 +110,7 @@ struct Transaction {
   std::vector<Write> writes;
   std::map<Driver*, std::vector<std::string>> kept_keys;  // no delete may reach their rows
   bool may_reorder = false;
+  std::vector<AttemptMark> marks;
 
   // The driver sets these when it fails.
   bool has_failed_conditions = false;
@@ -120,6 +123,15 @@ enum class Claim : uint8_t {
   kKept,  // nobody else
   kFree,  // that cannot be known
   kUsed,  // another owner
+};
+
+// Makes the rows of a fence name in cobnut_writers belong to a new owner.
+struct Adoption {
+  std::string name, owner, id_of_new_rows;
+
+  // The driver sets these.
+  WritersFlaw flaw;
+  std::array<std::string, kWriterSessions> ids;  // They are valid only without a flaw.
 };
 
 struct Page {
@@ -159,6 +171,8 @@ class Driver {
   }
   // Shares the name with the owner's session that holds it.
   virtual MaybeFailure join(Bytes /*name*/, Bytes /*owner*/) { return unknown_command("JOIN"); }
+  virtual MaybeFailure inspect_writers(WritersFlaw&) { return unknown_command("WRITERS"); }
+  virtual MaybeFailure adopt_writers(Adoption&) { return unknown_command("ADOPT"); }
   virtual MaybeFailure scan(const std::optional<std::string>& /*after*/, size_t /*count*/, Page&) {
     return unknown_command("SCAN");
   }

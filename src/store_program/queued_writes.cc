@@ -70,8 +70,9 @@ MaybeFailure QueuedWrites::add_request(ServedMap& map, Bytes name, Argv argument
   const Settings& settings = map.settings;
   const bool is_sql = settings.kind != DriverKind::kHttp;
   const bool takes_put = is_sql && settings.save_sql.empty();
-  const bool is_guard = timeouts_ && ((name == "WAS" && takes_put) ||
-                                      (is_sql && (name == "KEEP" || name == "REORDER")));
+  const bool is_guard =
+      timeouts_ && ((name == "WAS" && takes_put) ||
+                    (is_sql && (name == "KEEP" || name == "REORDER" || name == "MARK")));
   if (!is_guard && !(name == "PUT" && takes_put) && name != "SET" && name != "DEL" &&
       name != "HSET" && name != "PEXPIREAT") {
     return timeouts_ ? refused(in_quotes(name) + " cannot be part of a transaction")
@@ -82,6 +83,7 @@ MaybeFailure QueuedWrites::add_request(ServedMap& map, Bytes name, Argv argument
   bytes_ += bytes_of(arguments);
   if (bytes_ > kRequestBytesMax || (!is_guard && commands_.size() == kTransactionCommandsMax))
     return refused("a transaction has at most 30000 commands and 1 GiB");
+  if (name == "MARK") return add_mark(arguments);
   maps_[map.driver.get()] = &map;
   if (!is_sql && maps_.size() > 1) return refused("only SQL has transactions over several maps");
   if (!conditioned_.conditions.empty() && name != "KEEP" && name != "REORDER" &&
@@ -90,6 +92,14 @@ MaybeFailure QueuedWrites::add_request(ServedMap& map, Bytes name, Argv argument
     return condition_without_put();
   }
   return is_guard ? add_guard(map, name, arguments) : add_write(map, name, arguments);
+}
+
+MaybeFailure QueuedWrites::add_mark(Argv arguments) {
+  const std::vector<std::string> words(arguments.begin(), arguments.end());
+  if (words.size() != 5 || parse_uint(words[1]).value_or(UINT64_MAX) >= kWriterSessions)
+    return wrong_arguments("MARK");
+  transaction_.marks.push_back({words[0], words[1], words[2], words[3], words[4]});
+  return {};
 }
 
 MaybeFailure QueuedWrites::add_guard(ServedMap& map, Bytes name, Argv arguments) {

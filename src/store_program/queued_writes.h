@@ -34,6 +34,7 @@ class QueuedWrites {
   };
 
   MaybeFailure add_request(ServedMap& map, Bytes name, Argv arguments);
+  MaybeFailure add_mark(Argv arguments);
   MaybeFailure add_guard(ServedMap& map, Bytes name, Argv arguments);
   MaybeFailure add_write(ServedMap& map, Bytes name, Argv arguments);
   void note_outcome(const MaybeFailure& failure) const;

@@ -28,6 +28,8 @@ inline std::string error_code(const Failure& failure) {
       return "FAILED";
     case Failure::kTryAgain:
       return "LATER";
+    case Failure::kUnmarked:
+      return "UNMARKED";
     case Failure::kSlowDown:
       return "SLOWDOWN " + to_text(failure.wait_ms);
   }

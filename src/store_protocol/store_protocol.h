@@ -24,6 +24,28 @@ constexpr char kMissingRowHead[] = "the row of the key ", kMissingRowTail[] = " 
 
 constexpr char kAnyTable[] = "*";
 
+// A writer has a second session while a write is slow. This table has a row for each of the two.
+constexpr size_t kWriterSessions = 2;
+constexpr char kWritersTable[] = "cobnut_writers";
+
+// A batch puts its id into a row of that table, if the row has this owner and the predecessor's id.
+struct AttemptMark {
+  std::string name, session, owner, predecessor, id;
+};
+
+// Why that table cannot be used, and the statements that mend it.
+struct WritersFlaw {
+  std::string cause;  // It follows the table's name in a sentence. It is empty if all is well.
+  std::vector<std::string> statements;
+
+  std::string text() const {
+    std::string all = std::string("the table ") + kWritersTable + " " + cause +
+                      ", so a crash or a lost connection can make Cobnut store a write twice. Run:";
+    for (const std::string& statement : statements) all += " " + statement;
+    return all;
+  }
+};
+
 // What the catalog says about a column that holds a field of a hash, or the value of a string.
 struct CatalogColumn {
   enum class Default : uint8_t { kNull, kConstant, kComputed };
@@ -71,6 +93,8 @@ constexpr Bytes kLimit = "limit: ";
 // The parts of a TableCatalog.
 constexpr Bytes kDatabase = "catalog: ", kTable = "stored in: ", kReached = "reaches: ";
 constexpr Bytes kCode = "runs: ";  // only with `has_code`
+// The parts of a WritersFlaw. If the map does not work, there are only statements.
+constexpr Bytes kWritersFlaw = "writers: ", kWritersSql = "writers sql: ";
 
 }  // namespace report_tag
 }  // namespace cobnut

@@ -320,6 +320,8 @@ void BusThread::tick(int64_t now_ms) {
   sockets_.tick();
   for (input::LookedUp& found : lookups_.take_results()) state_.step(std::move(found));
   if (paused_until_ms_ != 0 && now_ms >= paused_until_ms_) pause_writes(0);
+  if (std::exchange(unreported_pause_, std::nullopt) == pauses_)
+    post_job([this, pause = pauses_](Effects*) { report_final_offset(pause); });
 }
 
 void BusThread::look_at_member(input::Tick& info, int64_t now_ms) {
@@ -432,14 +434,21 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
 // write runs any more, and the replication thread has read the last one.
 void BusThread::pause_writes(int64_t until_ms) {
   if (std::exchange(paused_until_ms_, until_ms) == 0 && until_ms == 0) return;
-  const auto report = [this, pause = ++pauses_](int64_t offset) {
+  post_job([this, pause = ++pauses_, pauses = until_ms != 0](Effects*) {
+    local_.pause_writes(pauses);
+    if (pauses) report_final_offset(pause);
+  });
+}
+
+// The outcome of a store's batch still advances the offset (O26), so the next tick may have to try
+// again. REQUIRES: all shards are held.
+void BusThread::report_final_offset(uint64_t pause) {
+  if (server_.stores.batches.are_awaited(monotonic_clock_ms()))
+    return post_call([this, pause] { unreported_pause_ = pause; });
+  replicator_.with_final_offset([this, pause](int64_t offset) {
     post_call([this, pause, offset] {
       if (pause == pauses_) state_.step(input::WritesPaused{static_cast<uint64_t>(offset)});
     });
-  };
-  post_job([this, report, pauses = until_ms != 0](Effects*) {
-    local_.pause_writes(pauses);
-    if (pauses) replicator_.with_final_offset(report);
   });
 }
 

@@ -105,6 +105,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   Status save_with_patience(const ClusterView& view);
   void tell_others(const Actions& actions, const Status& saved);
   void pause_writes(int64_t until_ms);
+  void report_final_offset(uint64_t pause);
 
   Server& server_;
   replication::Replicator& replicator_;
@@ -139,6 +140,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   bool save_failed_ = false;
   int64_t paused_until_ms_ = 0;  // when the pause of writes ends, or 0 if there is none
   uint64_t pauses_ = 0;          // counts the pauses' beginnings and ends, to detect a stale offset
+  std::optional<uint64_t> unreported_pause_;  // the pause whose offset was not final yet
 };
 
 }  // namespace cobnut::cluster

@@ -28,6 +28,7 @@ LocalCopy::LocalCopy(Server& server, replication::Replicator& replicator, bool i
 void LocalCopy::follow_options(const Options& options) {
   const MutexLock lock(mutex_);
   fails_on_indeterminate_ = options.fail_on_indeterminate;
+  server_.backups.fails_on_indeterminate.store(options.fail_on_indeterminate);
   node_timeout_ms_ = options.cluster_node_timeout;
 }
 

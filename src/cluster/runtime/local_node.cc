@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "cluster/key_migration/slot_control.h"
 #include "cluster/runtime/replica_set_data.h"
 #include "cluster/slot_migration/migration_record.h"
@@ -149,6 +150,7 @@ void LocalNode::pause_writes(bool pauses) {
       pauses || server_.replication.is_replica.load() || server_.pauses.has(PauseReason::kFailover);
   for (Shard* shard : server_.shards)
     shard->keyspace.leave_expiry_to_master(leaves_expiry_to_master);
+  if (pauses) server_.stores.batches.begin_wait(monotonic_clock_ms());
   if (pauses) return server_.pauses.begin(PauseReason::kClusterFailover);
   server_.pauses.end(PauseReason::kClusterFailover);
   server_.resume_clients();

@@ -52,6 +52,7 @@
 
 #include "command_api/changes/record.h"
 #include "command_api/changes/record_buffer.h"
+#include "command_api/changes/store_request.h"
 #include "command_api/command.h"
 #include "keyspace/mutation.h"
 #include "keyspace/scopes.h"
@@ -259,6 +260,7 @@ class Effects final : public MutationListener {
     if (outbox_puts_.empty()) first_outbox_number_ = next;
     return first_outbox_number_;
   }
+  StoreRequest store_request;
   // The reply to the request that runs now waits for a write-through, for at most `timeout_ms`.
   void add_ticket(std::shared_ptr<WriteTicket> ticket, int64_t timeout_ms) {
     tickets_.all.push_back(std::move(ticket));

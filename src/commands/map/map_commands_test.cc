@@ -149,7 +149,7 @@ TEST_CASE("MAP.SET, MAP.GET, MAP.LIST and MAP.DEL") {
        R"("store-absent-ttl", "1s", "store-on-error", "error", "store-queue", "100000", )"
        R"("follow", "no", "follow-tables", "", "max-stale", "10s", "value-type", "string", )"
        R"("tier", "no", "sql-time-zone", "utc", "insert", "yes", "mirror", "no", )"
-       R"("keys-to-sort", :0])"},
+       R"("triggers", "any", "keys-to-sort", :0])"},
       {"map.set b* tier yes",
        "-ERR map 'b*': the server has no tier: start it with tier-dir and tier-size"},
       {"map.del b*", ":1"},

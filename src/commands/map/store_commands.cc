@@ -66,6 +66,12 @@ void reply_mirror(Reply& reply, const MirrorStats& stats) {
   reply_cause(reply, "mirror-cause", stats.cause);
 }
 
+Bytes state_of_store(const StoreStats& stats) {
+  if (stats.is_fenced) return "fenced";
+  if (!stats.is_up) return "away";
+  return stats.held_up_by.empty() ? "up" : "held-up";
+}
+
 void reply_store(Context& cx, MapNumber map) {
   const std::string* oldest = nullptr;
   const int64_t now_ms = cx.keys.shards()[0]->keyspace.clock_ms();
@@ -88,12 +94,13 @@ void reply_store(Context& cx, MapNumber map) {
                             {"outbox-keys", stats.outbox_keys},
                             {"outbox-bytes", stats.outbox_bytes},
                             {"oldest-ms", static_cast<uint64_t>(now_ms - since_ms)},
-                            {"set-aside", stats.set_aside}};
+                            {"set-aside", stats.set_aside},
+                            {"lost-commits", stats.lost_commits}};
   Reply& reply = cx.reply;
-  reply.map(std::size(figures) + 4 + (stats.follow ? kFollowFields : 0) +
+  reply.map(std::size(figures) + 6 + (stats.follow ? kFollowFields : 0) +
             (stats.mirror ? kMirrorFields : 0));
   reply.bulk("state");
-  reply.bulk(stats.is_fenced ? "fenced" : stats.is_up ? "up" : "away");
+  reply.bulk(state_of_store(stats));
   reply_cause(reply, "last-error", stats.last_error);
   reply_figures(reply, figures);
   reply.bulk("oldest-key");
@@ -104,6 +111,8 @@ void reply_store(Context& cx, MapNumber map) {
     reply.bulk(key);
     reply.bulk(reason);
   }
+  reply_cause(reply, "held-up-by", stats.held_up_by);
+  reply_cause(reply, "writers-table-error", stats.writers_flaw);
   if (stats.follow) reply_follow(reply, *stats.follow);
   if (stats.mirror) reply_mirror(reply, *stats.mirror);
 }

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/log.h"
+#include "base/text.h"
 #include "executor/stores/outbox_records.h"
 #include "store_protocol/store_protocol.h"
 
@@ -113,6 +115,15 @@ void merge_steps(OutboxStep& step, const OutboxStep& last, StepPlace place) {
   if (last.kind == StepKind::kUnordered) step.kind = last.kind;
 }
 
+// Clients do not see an outdated entry, so their next change builds on the row, and replaces the
+// entry (O9). That happens at most once for each entry.
+void warn_of_replaced_entry(const Store& store, const Key& key) {
+  constexpr size_t kKeyShown = 128;
+  log::warning("store",
+               "map '%s': a new write of '%s' has replaced its outdated one, which is lost",
+               printable(store.name).c_str(), log::user_data(key.bytes, kKeyShown).c_str());
+}
+
 void note_marks(const Store& store, const OutboxStep& step) {
   ChangeMarks& marks = *store.marks;
   const bool deletes = step.kind == StepKind::kDelete;
@@ -130,6 +141,7 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   const bool is_through = store.source.write == StoreWrite::kThrough;
   const OutboxEntry* entry = shard.outbox.find(key.bytes);
   step.is_held = entry != nullptr && !entry->set_aside.empty();  // O15, also if that is outdated
+  if (step.is_held && entry->is_outdated()) warn_of_replaced_entry(store, key);
   if (shard.outbox.unsent(key.bytes) == nullptr || entry->answer == OutboxEntry::Answer::kStored)
     entry = nullptr;
   // An entry that was made in the other mode, or without steps, is taken along as a whole.

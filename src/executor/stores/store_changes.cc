@@ -159,8 +159,9 @@ int64_t timeout_of_write_through(const Stores& stores, const Store& store) {
   int64_t delay_ms = 0;
   for (MapNumber map = 0; map < kMapNumbers; map++) {
     const Store* const other = stores.of(map);
-    if (other != nullptr && other->marks == store.marks &&
-        other->source.write == StoreWrite::kBehind && stores.outbox_of(map).keys.load() > 0)
+    if (other != nullptr && other->source.write == StoreWrite::kBehind &&
+        stores.outbox_of(map).keys.load() > 0 &&
+        (other->marks == store.marks || other->shares_database_with(store)))
       delay_ms = std::max(delay_ms, other->tuning.write_delay_ms.load());
   }
   return store.tuning.timeout_ms.load() + std::min(delay_ms, kDelayMostMs);
@@ -240,6 +241,8 @@ void note_store_changes(Context& cx, Args args, OldValues old) {
                     .builds = builds,
                     .is_lone_set = !builds && changed.is_replaced && args.key_count() == 1,
                     .request = effects.first_outbox_number(number)};
+    if (effects.store_request.first_number == 0) effects.store_request.first_number = number;
+    step.transaction = effects.store_request.first_number;
     add_outbox_change(cx.server, *store, key, std::move(*change), std::move(step), &effects);
     if (store->source.write != StoreWrite::kThrough) continue;
     TicketPointer ticket = outbox.ticket(key);

@@ -10,6 +10,7 @@
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
+#include "executor/stores/refused_requests.h"
 #include "executor/stores/write_basis.h"
 #include "keyspace/read_context.h"
 
@@ -72,6 +73,21 @@ StoreGate::~StoreGate() {
 }
 
 StoreGate::Verdict StoreGate::open() {
+  const Verdict verdict = judge_request();
+  Effects* const effects = keys_.effects();
+  if (effects == nullptr) return verdict;
+  StoreRequest& request = effects->store_request;
+  if (!is_inner_) request = {};
+  if (!is_inner_ || verdict != Verdict::kRefused) return verdict;
+  if (attempt_.script != nullptr) {
+    request.refusal_in_script = error_;
+  } else if (request.refusal.empty() && !only_reads()) {
+    request.refusal = error_;
+  }
+  return verdict;
+}
+
+StoreGate::Verdict StoreGate::judge_request() {
   for_each_command(attempt_.request, [&](const CommandSpec& spec, const Args& args) {
     refuse(writes_.check_script(spec, args));
   });
@@ -93,6 +109,7 @@ StoreGate::Verdict StoreGate::open() {
 void StoreGate::close() {
   writes_.note_run();
   turns_.note_run();
+  if (!is_inner_ && keys_.effects() != nullptr) doom_refused_request(server_, *keys_.effects());
   if (server_.stores.follow_some()) own_writes_.end_command(attempt_.request, is_inner_);
   if (wait_ == nullptr || keys_.effects() == nullptr) return;
   const Effects::Tickets tickets = keys_.effects()->take_tickets();

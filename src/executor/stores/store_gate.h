@@ -82,6 +82,7 @@ class StoreGate {
     bool replaces_key;  // true if a key in memory is replaced when it differs from the row
   };
 
+  Verdict judge_request();
   void look_at(const KeyAccess& access);
   bool is_shut(const Store& store, const Key& key) const;
   bool is_undeclared(const Key& key) const;

@@ -43,8 +43,8 @@ const COLUMNS = [
   {title: "refused", classes: "number extra", cell: ({refused}) => badIfAny(refused)},
 ];
 
-function stateOf({store_up, store_fenced}) {
-  const state = store_fenced ? "fenced" : store_up ? "up" : "unreachable";
+function stateOf({store_up, store_fenced, store_held_up}) {
+  const state = store_fenced ? "fenced" : !store_up ? "unreachable" : store_held_up ? "held up" : "up";
   return badIf(state !== "up", state);
 }
 
@@ -64,7 +64,8 @@ const STORE_COLUMNS = [
 function storesOf(maps) {
   const stores = maps.filter((map) => "store_up" in map);
   if (stores.length === 0) return [];
-  const needsHelp = stores.some((map) => !map.store_up || map.store_fenced || map.outbox_set_aside > 0);
+  const needsHelp = stores.some((map) => !map.store_up || map.store_fenced || map.store_held_up ||
+                                         map.store_lacks_writers_table || map.outbox_set_aside > 0);
   return [table(STORE_COLUMNS, stores), ...needsHelp ? [note(ASK_STORE)] : []];
 }
 

@@ -52,6 +52,10 @@ MaybeCause risk_in_durability(const Symptoms& now) {
       return Cause{"The map " + name_in_finding(map.name) + " has dead-lettered writes.",
                    "Its store has refused them. MAP.STORE lists and retries them."};
     }
+    if (map.store && map.store->lost_commits > 0) {
+      return Cause{"The database of the map " + name_in_finding(map.name) + " has lost commits.",
+                   "It lacks writes that it had confirmed. The log has the time."};
+    }
   }
   if (now.history.last_minute("cluster_replies_without_backup") > 0) {
     return Cause{"Writes were acknowledged without a synchronous replica in the last minute.",
@@ -61,6 +65,15 @@ MaybeCause risk_in_durability(const Symptoms& now) {
   if (missing == 0) return std::nullopt;
   return Cause{count_in_words(missing, "replica is", "replicas are") + " missing.",
                "Give this master another replica, or lower backup-count and async-backup-count."};
+}
+
+MaybeCause risk_in_writers_table(const Symptoms& now) {
+  for (const MapStats& map : now.stats.maps) {
+    if (!map.store || map.store->writers_flaw.empty()) continue;
+    return Cause{"The map " + name_in_finding(map.name) + " cannot use the table cobnut_writers.",
+                 "A crash can store a write twice. MAP.STORE has the SQL that mends the table."};
+  }
+  return std::nullopt;
 }
 
 MaybeCause risk_in_limits(const Symptoms& now) {
@@ -245,6 +258,11 @@ MaybeCause cause_in_stores(const Symptoms& now) {
       return Cause{"The store of the map " + name + " is unreachable.",
                    "Loads fail, and writes wait or fail. MAP.STORE has the cause."};
     }
+    if (!map.store->held_up_by.empty()) {
+      return Cause{
+          "The writes of the map " + name + " are held up.",
+          "They wait for a row that is locked, or for a slow write. MAP.STORE has the key."};
+    }
     if (map.store->follow && !map.store->follow->has_stream && !now.stats.replica) {
       cause = Cause{"The map " + name + " has no change stream.",
                     "Reads may be as old as max-stale, and more of them go to the database. "
@@ -299,7 +317,7 @@ MaybeCause gravest_risk(const Symptoms& now) {
        {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
         cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory, risk_in_archive,
         risk_in_maps, risk_in_indexes, risk_in_group, risk_in_durability, risk_in_limits,
-        cause_in_nodes, risk_in_differences, risk_in_maxmemory}) {
+        cause_in_nodes, risk_in_differences, risk_in_maxmemory, risk_in_writers_table}) {
     if (MaybeCause cause = find(now)) return cause;
   }
   return std::nullopt;

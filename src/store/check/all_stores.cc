@@ -19,7 +19,6 @@ namespace {
 // This many WAL senders and replication slots should stay free. pg_basebackup takes two senders and
 // a slot, and a standby that reconnects takes one of each.
 constexpr size_t kSpareSenders = 3, kSpareSlots = 2;
-constexpr size_t kWriterSessionsMax = 2;  // the second one exists while a write is slow
 // A configuration does not say how many masters its cluster has, so the usual minimum is assumed.
 constexpr size_t kMastersOfCluster = 3;
 
@@ -47,7 +46,7 @@ size_t demand_of_master(const DatabaseLimit& limit) {
   for (const auto& [program, demand] : by_program) {
     sum += demand.streams;
     if (limit.resource == "connections")
-      sum += load_sessions_of(demand.loading_maps) + kWriterSessionsMax * demand.writers.size();
+      sum += load_sessions_of(demand.loading_maps) + kWriterSessions * demand.writers.size();
   }
   return sum;
 }
@@ -98,26 +97,32 @@ void warn_of_limits(std::span<const CheckedMap> maps, bool is_cluster,
 
 std::string map_in_words(const MapDefinition& map) { return "map '" + printable(map.name) + "'"; }
 
+std::string place_of_script(const MapDefinition& map, const StoreCheck& check) {
+  if (map.store.kind == "sqlite") return "in the SQLite file " + printable(map.store.address);
+  const std::string place = check.first(report_tag::kPlace);
+  return "as a superuser in " + (place.empty() ? "the database of " + map_in_words(map) : place);
+}
+
 // Joins the setup statements of all maps into one SQL script for each database. Each map lists its
 // statements in an order that works, so a statement that several maps need stays where it first
 // appears.
-std::string scripts_of(std::span<const CheckedMap> maps) {
+std::string scripts_of(std::span<const CheckedMap> maps, std::initializer_list<Bytes> tags) {
   struct Script {
     std::string text;
     std::set<std::string> statements;
   };
   std::map<std::pair<std::string, std::string>, Script> scripts;  // by place and server
   for (const auto& [map, check] : maps) {
-    std::string place = check.first(report_tag::kPlace);
-    if (place.empty()) place = "the database of " + map_in_words(map);
-    for (const std::string& statement : check.all(report_tag::kSql)) {
-      Script& script = scripts[{place, check.first(report_tag::kServer)}];
-      if (script.statements.insert(statement).second) script.text += statement + "\n";
+    for (const Bytes tag : tags) {
+      for (const std::string& statement : check.all(tag)) {
+        Script& script = scripts[{place_of_script(map, check), check.first(report_tag::kServer)}];
+        if (script.statements.insert(statement).second) script.text += statement + "\n";
+      }
     }
   }
   std::string all;
   for (const auto& [where, script] : scripts) {
-    all += "-- Run this as a superuser in " + where.first + "\n";
+    all += "-- Run this " + where.first + "\n";
     if (std::ranges::any_of(script.text, [](uint8_t c) { return c >= 0x80; }))
       all += "SET NAMES 'utf8';\n";
     all += script.text;
@@ -182,7 +187,34 @@ void warn_of_side_effects(std::span<const CheckedMap> maps, std::vector<std::str
   for (const auto& [name, warning] : side_effect_warnings(all)) warnings.push_back(warning);
 }
 
+// Maps that share a database and a user get one warning. It stands among the notes, so that a
+// configuration without the table still leaves stderr empty.
+void warn_of_writers_table(std::span<const CheckedMap> maps, std::vector<std::string>& notes) {
+  std::set<std::pair<std::string, std::string>> told;
+  for (const auto& [map, check] : maps) {
+    const std::span<const std::string> statements = check.all(report_tag::kWritersSql);
+    const WritersFlaw flaw{check.first(report_tag::kWritersFlaw),
+                           {statements.begin(), statements.end()}};
+    if (!flaw.cause.empty() && told.emplace(place_of_script(map, check), flaw.text()).second)
+      notes.push_back("warning: " + map_in_words(map) + ": " + flaw.text());
+  }
+}
+
 }  // namespace
+
+StoresSetup find_stores_setup(const Options& options) {
+  StoresSetup setup;
+  std::vector<CheckedMap> checked;
+  for (const MapDefinition& map : options.maps) {
+    if (!map.store.is_sql()) continue;
+    const StoreCheck& check = checked.emplace_back(CheckedMap{map, check_store(map)}).check;
+    if (check.outcome != StoreCheck::Outcome::kGood && check.all(report_tag::kSql).empty())
+      setup.problems.push_back("the store of " + map_in_words(map) +
+                               " cannot work: " + check.cause);
+  }
+  setup.scripts = scripts_of(checked, {report_tag::kSql, report_tag::kWritersSql});
+  return setup;
+}
 
 StoresVerdict check_all_stores(const Options& options) {
   StoresVerdict verdict;
@@ -202,11 +234,12 @@ StoresVerdict check_all_stores(const Options& options) {
     checked.push_back({map, std::move(check)});
   }
   warn_of_limits(checked, options.cluster_enabled, verdict.warnings);
+  warn_of_writers_table(checked, verdict.notes);
   warn_of_hidden_triggers(checked, verdict.warnings);
   warn_of_side_effects(checked, verdict.warnings);
   if (options.cluster_enabled) warn_of_cascades(checked, verdict.warnings);
   estimate_mirrors(checked, options, verdict);
-  verdict.scripts = scripts_of(checked);
+  verdict.scripts = scripts_of(checked, {report_tag::kSql});
   return verdict;
 }
 

@@ -16,4 +16,11 @@ struct StoresVerdict {
 };
 StoresVerdict check_all_stores(const Options& options);
 
+// For --print-sql.
+struct StoresSetup {
+  std::string scripts;                // as above, with the table cobnut_writers
+  std::vector<std::string> problems;  // the stores that are unreachable, or that no script mends
+};
+StoresSetup find_stores_setup(const Options& options);
+
 }  // namespace cobnut::store

@@ -18,11 +18,12 @@ namespace {
 // printable.
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
-  for (const Bytes tag :
-       {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached, kCode, kTableSize}) {
+  for (const Bytes tag : {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached,
+                          kCode, kTableSize, kWritersFlaw, kWritersSql}) {
     if (!line.starts_with(tag)) continue;
     line.remove_prefix(tag.size());
-    return check.report[tag].push_back(tag == kSql ? std::string(line) : printable(line));
+    return check.report[tag].push_back(tag == kSql || tag == kWritersSql ? std::string(line)
+                                                                         : printable(line));
   }
   check.cause += (check.cause.empty() ? "" : "; ") + printable(line);
 }

@@ -49,6 +49,9 @@ class FakeDatabase {
   std::map<std::string, std::string> rows = {{"m:a", "row"}};
   std::string failing_command;  // Each MGET or SCAN gets an error while this names it.
   bool is_tree = false;         // The field x of its table refers to another row, with a cascade.
+  bool has_writers = false;     // whether it has the table cobnut_writers
+  bool commits_failed_batches =
+      false;  // whether a batch that gets an error still leaves its id there
   // Sees the writes of each batch, and returns the reply to it. Empty: the batch is stored.
   std::function<std::string(const std::string&)> on_batch = [](const std::string&) { return ""; };
   std::atomic<int> pings{0}, batches{0};
@@ -100,6 +103,7 @@ class FakeDatabase {
       note(command);
     if (command == failing_command) return "-FAILED cause";
     if (command == "CLAIM") return claim_reply;
+    if (command == "WRITERS" || command == "ADOPT" || command == "MARK") return use_writers(argv);
     if (command == "MGET") return values_of(argv.subspan(1));
     if (command == "SCAN") return page_after(argv[1].text);
     if (command == "PEXPIRETIME") return ":-1";
@@ -114,6 +118,14 @@ class FakeDatabase {
       pings.notify_all();
     }
     return "+OK";
+  }
+
+  std::string use_writers(std::span<const ParsedReply> argv) {
+    if (!has_writers) return "$7\r\nmissing";
+    if (argv[0].text == "MARK") marked_id_ = argv.back().text;
+    if (argv[0].text != "ADOPT") return "+OK";
+    note("ADOPT");
+    return "*2" + bulk(stored_id_) + bulk("row-0");
   }
 
   static std::string bulk(const std::string& text) {
@@ -171,6 +183,7 @@ class FakeDatabase {
     }
     note(batch);
     const std::string reply = on_batch(batch);
+    if (reply.empty() || commits_failed_batches) stored_id_ = marked_id_;
     batches++;
     return reply.empty() ? stored : reply;
   }
@@ -180,6 +193,7 @@ class FakeDatabase {
   const int listener_ = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   std::vector<std::string> queued_;
   std::string conditions_, log_;
+  std::string stored_id_ = "row-0", marked_id_;
   std::thread thread_;
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "store/attempts/attempt_keeper.h"
 
 namespace cobnut::store {
 namespace {
@@ -71,12 +72,34 @@ bool was_batch_cut_off(const Store& store, const StoreFailure& failure, int64_t 
          (failure.kind == StoreFailure::Kind::kUnavailable && store.source.kind == "mysql");
 }
 
+// Only a SQL store's batch has one outcome, and only there is it used.
+MapAttempts::Outcome outcome_of(const StepBatch& batch, const MaybeStoreFailure& failed,
+                                bool is_rolled_back) {
+  using enum MapAttempts::Outcome;
+  if (!failed) return kStored;
+  const StoreSource& source = batch.steps[0].map->store.source;
+  return !is_rolled_back && leaves_doubt(source, *failed, batch.steps.size()) ? kUnknown
+                                                                              : kNotStored;
+}
+
+// Returns the request that has made all steps of the batch, or 0 if there is none.
+uint64_t only_request_of(const StepBatch& batch) {
+  const uint64_t request = batch.steps[0].item.transaction;
+  const auto is_of_it = [&](const SentStep& sent) { return sent.item.transaction == request; };
+  return std::ranges::all_of(batch.steps, is_of_it) ? request : 0;
+}
+
 }  // namespace
 
 void BatchJudge::judge(StepBatch& batch) {
   const std::span<const RowWrite> writes = batch.transaction.writes;
   std::vector<RowWriteResult> results;
   const MaybeStoreFailure of_whole = writes[0].link->end_write(writes, &results);
+  if (of_whole && of_whole->kind == StoreFailure::Kind::kUnmarked &&
+      !batch.transaction.marks.empty()) {
+    AttemptKeeper::note_unmarked(batch, of_whole->cause);
+    return writer_.settlement.release(batch);
+  }
   const int64_t took_us = monotonic_clock_us() - batch.began_us;
   const MaybeStoreFailure failed = assign_step_results(batch, of_whole, std::move(results));
   adapt_next_batches(batch, failed, took_us / 1000);
@@ -85,6 +108,7 @@ void BatchJudge::judge(StepBatch& batch) {
   // If the database's session has outlived the failure, its transaction was surely rolled back.
   bool is_rolled_back = false;
   if (failed && failed->ends_session()) is_rolled_back = !end_sessions(batch, *failed);
+  batch.outcome = outcome_of(batch, failed, is_rolled_back);
   const bool is_key_specific = writer_.settlement.settle(batch, is_rolled_back);
   if (failed) {
     back_off(batch, *failed, is_key_specific);
@@ -99,7 +123,7 @@ void BatchJudge::adapt_next_batches(StepBatch& batch, const MaybeStoreFailure& f
   if (std::ranges::any_of(batch.steps, &SentStep::has_passed)) {
     writer_.batch_size.note_passed(steps, took_ms);
   } else {
-    writer_.batch_size.note_failed(steps);
+    writer_.batch_size.note_failed(steps, only_request_of(batch));
   }
   batch.cut_off_ms = 0;
   if (!failed) return;
@@ -130,7 +154,7 @@ bool BatchJudge::end_sessions(const StepBatch& batch, const StoreFailure& failur
 void BatchJudge::note_stored_order(const StepBatch& batch) {
   const auto needs_order = [](const SentStep& sent) {
     const TableTraits& table = sent.map->store.table;
-    return !sent.map->is_through() && (table.is_linked.load() || table.writes_run_code.load());
+    return !sent.map->is_through() && (table.is_linked.load() || table.may_change_values());
   };
   const Server& server = writer_.server;
   if (server.aof.log != nullptr && std::ranges::any_of(batch.steps, needs_order))

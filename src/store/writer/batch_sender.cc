@@ -26,7 +26,7 @@ void fill_transaction(StepBatch& batch) {
     const auto previous = undisturbed.find(sent.item.previous);
     const RowChange* const before = previous != undisturbed.end() ? previous->second : nullptr;
     transaction.writes.push_back({&sent.map->session.link(), sent.key, sent.change.get(), before});
-    if (sent.is_delete() || sent.map->store.table.writes_run_code.load()) {
+    if (sent.is_delete() || sent.map->store.table.may_change_values()) {
       undisturbed.clear();
     } else {
       undisturbed.emplace(sent.item.id, sent.change.get());
@@ -50,8 +50,13 @@ int64_t slow_ms_of_batch(const StepBatch& batch) {
 bool BatchSender::await_durability(const StepBatch& batch) const {
   const WriterSession& session = batch.steps[0].map->session;
   const uint64_t logged_position = server_.aof.gates_writes() ? server_.aof.log->appended() : 0;
-  while (session.leads(batch.role_epoch)) {
-    if (is_durable(batch.needs, logged_position)) return session.leads(batch.role_epoch);
+  // The AOF drops a request to sync while it lacks a file, so the request is repeated.
+  constexpr int kPollsForEachSync = 1000;
+  for (int polls = 0; session.leads(batch.role_epoch); polls = (polls + 1) % kPollsForEachSync) {
+    if (polls == 0 && batch.record_position != 0 && server_.aof.on.load())
+      server_.aof.log->sync_soon();
+    if (is_durable(batch.needs, logged_position) && is_record_synced(batch))
+      return session.leads(batch.role_epoch);
     std::this_thread::sleep_for(std::chrono::microseconds(100));
   }
   return false;
@@ -67,6 +72,16 @@ bool BatchSender::is_durable(const AwaitedPositions& needs, uint64_t logged_posi
                          monotonic_clock_ms() >= backups.stores_wait_until_ms.load();
   if (!is_backed || !server_.aof.hand_to_kernel(logged_position)) return false;
   return !server_.aof.must_wait(std::max(needs.disk, awaits_backups ? needs.backups : 0));
+}
+
+// A disk that is full or broken must not keep the writes from the database. A restart may then find
+// an older record. The table would show that, and without the table the record loses its lineage.
+bool BatchSender::is_record_synced(const StepBatch& batch) const {
+  const AppendOnlyLogState& aof = server_.aof;
+  if (!aof.on.load() || aof.durable.load() >= batch.record_position) return true;
+  if (aof.in_kernel.load() != UINT64_MAX && !aof.failed.load()) return false;
+  if (batch.transaction.marks.empty()) server_.stores.end_lineage();
+  return true;
 }
 
 std::optional<StepBatch> BatchSender::send(StepBatch batch) {
@@ -86,7 +101,9 @@ std::optional<StepBatch> BatchSender::send(StepBatch batch) {
   int64_t wait_ms = batch.cut_off_ms > 0 ? kWriterSoonMs : slow_ms;
   while (!connections_.current().await_answer(wait_ms)) {
     if (may_be_slow && are_other_keys_waiting(batch) && open_second_connection()) {
-      writer_.queue.trouble_of(batch.steps[0].item.unit).is_under_way = true;
+      ChangeQueue::Trouble& trouble = writer_.queue.trouble_of(batch.steps[0].item.unit);
+      trouble.is_under_way = true;
+      trouble.note_delay(batch.steps[0].key, batch.began_us / 1000);
       writer_.slow_write = std::move(batch);
       return std::nullopt;
     }

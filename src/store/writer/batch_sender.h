@@ -17,8 +17,9 @@ class BatchSender {
  public:
   explicit BatchSender(WriterContext& writer) : writer_(writer) {}
 
-  // Waits until no failover or restart can take back a change of the batch (O5). Returns false if
-  // the role or the lease has ended, and then the batch must not be sent.
+  // Waits until no failover or restart can take back a change of the batch (O5), or the record of
+  // its attempt (O23). Returns false if the role or the lease has ended, and then the batch must
+  // not be sent.
   bool await_durability(const StepBatch& batch) const;
   // Returns the batch when its answer has come, or its connection has ended. Returns nothing if the
   // batch has become the slow write.
@@ -28,6 +29,7 @@ class BatchSender {
 
  private:
   bool is_durable(const AwaitedPositions& needs, uint64_t logged_position) const;
+  bool is_record_synced(const StepBatch& batch) const;
   bool are_other_keys_waiting(const StepBatch& batch) const;
   bool open_second_connection();
 

@@ -66,6 +66,8 @@ void OutboxScanner::enqueue(std::vector<Item> items) {
   std::bitset<kMapNumbers> deleting;
   for (Item& item : items) {
     if (item.kind == OutboxStep::Kind::kDelete) deleting.set(item.map);
+    // A step keeps its doubt when a change moves it to a later place.
+    if (item.is_in_doubt) writer_.maps[item.map]->session.attempts.note_doubt(item.order);
     newest_number_ = std::max(newest_number_, item.order);
     writer_.queue.add(std::move(item));
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "store/attempts/attempt_keeper.h"
+
 namespace cobnut::store {
 namespace {
 
@@ -34,14 +36,32 @@ std::vector<ChangeQueue::Item> StepScheduler::choose(uint64_t role_epoch, int64_
   publish_fronts(progress.scanned, is_review);
   if (queue_.has_troubles()) progress.others_tried = number_tried_by_all();
 
+  others_.publish(progress.scanned);
+  others_.limit_queue();
+
   queue_.begin_round();
   std::vector<ChangeQueue::Item> items = take_turn(progress, now_ms);
   if (items.empty()) items = take_turn(progress, now_ms);
+  others_.hurry_awaited();
+  if (is_review) report_hold_ups(now_ms);
   return items;
 }
 
-// Decides whether the map may send in this round. It may if its session is ready, and it is not
-// pausing after a failed batch.
+// A map is held up if its steps wait for one that has not passed for a review's time, as with a
+// locked row. If that step is another writer's, the map may name only the other map.
+void StepScheduler::report_hold_ups(int64_t now_ms) {
+  const int64_t since_ms = now_ms - kReviewEveryMs;
+  auto keys = queue_.hold_ups(since_ms);
+  for (MapWriter* map : writer_.maps) {
+    const Store* const other = others_.awaited_by(map->number);
+    if (other != nullptr && keys[map->number].empty() && map->oldest_ms.load() <= since_ms)
+      keys[map->number] = other->name;
+    map->context.health.set_held_up(keys[map->number]);
+  }
+}
+
+// Decides whether the map may send in this round. It may if its session is ready, the outcomes of
+// its attempts are known, and it is not pausing after a failed batch or for a handover (O26).
 void StepScheduler::admit_map(MapWriter& map, uint64_t role_epoch, int64_t now_ms) {
   ChangeQueue::MapState& state = queue_.maps[map.number];
   if (!map.session.is_open()) state.is_open = false;
@@ -56,7 +76,11 @@ void StepScheduler::admit_map(MapWriter& map, uint64_t role_epoch, int64_t now_m
     map.due_ms = now_ms;
   }
   if (map.has_answered_entries) writer_.settlement.settle_answered(map, role_epoch);
-  if (now_ms < map.paused_until_ms) state.is_open = false;
+  const size_t session = writer_.connections.has_second ? 1 : 0;
+  const bool is_handed_over = records_attempts(map.store) && server_.hands_over();
+  if (now_ms < map.paused_until_ms || !AttemptKeeper::may_send(map, session) || is_handed_over ||
+      server_.stores.batches.is_stopping.load())
+    state.is_open = false;
 }
 
 // New steps wait for write-delay, so that many changes of a key make one write.
@@ -117,7 +141,7 @@ std::vector<ChangeQueue::Item> StepScheduler::take_turn(const ChangeQueue::Progr
   const bool takes_retry = is_turn_of_retries_;
   is_turn_of_retries_ = !takes_retry;
   if (takes_retry) return queue_.take_retry(progress, now_ms);
-  return queue_.take_new(writer_.batch_size.keys(), now_ms);
+  return queue_.take_new(writer_.batch_size, now_ms);
 }
 
 int64_t StepScheduler::sleep_ms(int64_t now_ms) const {

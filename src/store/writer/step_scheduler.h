@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "store/writer/other_writers.h"
 #include "store/writer/outbox_scanner.h"
 #include "store/writer/writer_context.h"
 
@@ -27,6 +28,7 @@ class StepScheduler {
   void admit_map(MapWriter& map, uint64_t role_epoch, int64_t now_ms);
   void advance_due_steps(MapWriter& map, int64_t now_ms);
   void publish_fronts(uint64_t scanned_number, bool is_review);
+  void report_hold_ups(int64_t now_ms);
   uint64_t number_tried_by_all() const;
   std::vector<ChangeQueue::Item> take_turn(const ChangeQueue::Progress& progress, int64_t now_ms);
 
@@ -34,6 +36,7 @@ class StepScheduler {
   Server& server_ = writer_.server;
   ChangeQueue& queue_ = writer_.queue;
   OutboxScanner& scanner_;
+  OtherWriters others_{writer_};
   int64_t reviewed_ms_ = 0;  // when the queue was last checked against the outboxes
   bool is_turn_of_retries_ = false;
 };

@@ -19,9 +19,21 @@ void tell_statements(Bytes tag, std::span<const std::string> statements) {
     fputs((std::string(tag) + line + "\n").c_str(), stderr);
 }
 
+bool writes_sql(const Settings& settings) {
+  return settings.kind != DriverKind::kHttp && !settings.is_read_only;
+}
+
+void report_writers(Driver& driver) {
+  WritersFlaw flaw;
+  if (driver.inspect_writers(flaw) || flaw.cause.empty()) return;
+  tell_tagged(report_tag::kWritersFlaw, flaw.cause);
+  tell_statements(report_tag::kWritersSql, flaw.statements);
+}
+
 MaybeFailure try_map(const Settings& settings, bool is_report) {
   const std::unique_ptr<Driver> driver = make_driver(settings);
   if (auto failure = driver->ping()) return failure;
+  if (is_report && writes_sql(settings)) report_writers(*driver);
   TableCatalog catalog;
   if (!is_report || !settings.loads || driver->catalog(catalog)) return {};
   if (!catalog.database.empty()) tell_tagged(report_tag::kDatabase, catalog.database);
@@ -54,6 +66,8 @@ int check_store(const Settings& settings, bool is_report) {
     return kExitUnavailable;
   }
   const Findings found = survey_database(settings, failure);
+  if (failure && is_report && writes_sql(settings))
+    tell_statements(report_tag::kWritersSql, writers_setup_sql(settings, found.writers_place));
   std::vector<std::string> script;
   MaybeFailure of_stream;
   if (settings.follows) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "store_program/driver.h"
+#include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
 
@@ -14,6 +15,7 @@ struct Findings {
   std::vector<std::string> limits;
   std::vector<std::string> grants;  // statements of one line each
   std::vector<std::string> warnings;
+  WritersPlace writers_place;
 };
 
 // `map_failure` is why the map does not work. After a failure, the findings are incomplete.

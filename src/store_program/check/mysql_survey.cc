@@ -7,7 +7,6 @@
 
 #include "store_program/check/findings.h"
 #include "store_program/check/own_sql.h"
-#include "store_program/sql/dialect.h"
 #include "store_program/sql/mysql/connection.h"
 
 namespace cobnut::store_program {
@@ -28,14 +27,10 @@ bool lacks_mysql_grant(const Failure& failure) {
 }
 
 // MySQL hides a table from a user without grants. So these are all that the map's table needs.
-void add_mysql_grants(const Settings& settings, const std::string& database, Bytes account,
-                      Findings& found) {
-  const SqlDialect& dialect = SqlDialect::of(settings);
-  const size_t at = account.rfind('@');
-  const std::string rest = " ON " +
-                           (settings.table.size() == 1 ? dialect.name(database) + "." : "") +
-                           table_name(settings) + " TO " + dialect.name(account.substr(0, at)) +
-                           "@" + dialect.name(account.substr(at + 1)) + ";";
+void add_mysql_grants(const Settings& settings, Findings& found) {
+  const auto& [schema, account] = found.writers_place;
+  const std::string rest = " ON " + (settings.table.size() == 1 ? schema + "." : "") +
+                           table_name(settings) + " TO " + account + ";";
   // A name has no escapes, and some clients take a backslash in it for a command.
   if (std::ranges::any_of(rest, [](uint8_t c) { return c < ' ' || c == '\\'; })) return;
   found.grants.push_back("GRANT SELECT" + rest);
@@ -84,8 +79,8 @@ MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& map_fail
   found.server = connection.cell(0);
   found.place = "MySQL or MariaDB at " + found.server;
   const std::string account = connection.cell(1);
-  if (is_denied && !settings.table.empty())
-    add_mysql_grants(settings, address->database, account, found);
+  found.writers_place = mysql_writers_place(settings, address->database, account);
+  if (is_denied && !settings.table.empty()) add_mysql_grants(settings, found);
   if (!settings.is_read_only && connection.cell(2) == "0") {
     found.warnings.emplace_back(
         "innodb_flush_log_at_trx_commit is 0,"

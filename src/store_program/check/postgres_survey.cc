@@ -15,7 +15,8 @@ constexpr char kServerAndPlaceSql[] = R"(
 SELECT extract(epoch FROM pg_postmaster_start_time()),
   format('the database %I of PostgreSQL at %s:%s', current_database(),
     coalesce(host(inet_server_addr()), 'localhost'), current_setting('port')),
-  current_setting('synchronous_commit'))";
+  current_setting('synchronous_commit'),
+  quote_ident(coalesce(current_schema(), 'public')), quote_ident(current_user))";
 
 // Any role may see these columns. The consumer of an idle slot will come back for a sender.
 constexpr char kPostgresLimitsSql[] = R"(
@@ -147,6 +148,7 @@ class PostgresSurvey {
     if (auto failure = finish()) return failure;
     found_.server = connection_.text(server);
     found_.place = connection_.text(server, 0, 1);
+    found_.writers_place = {connection_.text(server, 0, 3), connection_.text(server, 0, 4)};
     if (!settings_.is_read_only && connection_.text(server, 0, 2) == "off") {
       found_.warnings.emplace_back(
           "synchronous_commit is off, so a crash of the database loses writes that it has "

@@ -12,7 +12,7 @@ namespace {
 //   linked     a foreign key has it
 //   unique     the unique index or the exclusion constraint `detail` has it
 //   generated  its value comes from other columns
-//   limited    it refuses more than the usual types do
+//   limited    it refuses or rounds more than the usual types do
 //   computed   its default is no constant
 //   constant   the query `SELECT detail` gives its default
 
@@ -42,7 +42,7 @@ UNION SELECT 'unique', NULL, indexrelid::text FROM indexes WHERE indpred IS NOT 
 UNION SELECT 'unique', '', 'exclusion' FROM indexes WHERE indisexclusion
 UNION SELECT 'generated', attname, NULL FROM fields WHERE attgenerated <> ''
 UNION SELECT 'limited', attname, NULL FROM fields WHERE attnotnull OR typtype IN ('d', 'e')
-  OR atttypid = 'smallint'::regtype
+  OR atttypid IN ('smallint'::regtype, 'real'::regtype, 'float8'::regtype)
   OR (atttypmod >= 0 AND format_type(atttypid, NULL) !~ '^(time|interval)')
 UNION SELECT CASE WHEN attidentity <> '' OR attgenerated <> ''
     OR tree ~ '[{](?!CONST |FUNCEXPR |RELABELTYPE |COERCETODOMAIN )|:funcformat [03]'
@@ -61,7 +61,8 @@ UNION ALL SELECT 'unique', k.name, i.seq FROM pragma_index_list($1) i, pragma_in
   WHERE i."unique"
 UNION ALL SELECT 'unique', NULL, seq FROM pragma_index_list($1) WHERE "unique" AND partial
 UNION ALL SELECT 'generated', name, NULL FROM fields WHERE hidden > 1
-UNION ALL SELECT 'limited', name, NULL FROM fields WHERE "notnull"
+UNION ALL SELECT 'limited', name, NULL FROM fields
+  WHERE "notnull" OR type GLOB '*REAL*' OR type GLOB '*FLOA*' OR type GLOB '*DOUB*'
 UNION ALL SELECT CASE WHEN pk = 0 AND hidden = 0 AND (upper(d) IN ('NULL', 'TRUE', 'FALSE')
     OR d NOT GLOB '*[^0-9.+-]*' OR d = quote(replace(substr(d, 2, length(d) - 2), '''''', '''')))
     THEN 'constant' ELSE 'computed' END,
@@ -170,10 +171,10 @@ class ColumnQueries {
     const bool is_mariadb = has(6, "MariaDB"), is_required = row[3] == "NO";
     Field& field = field_of(row[0].value_or(""));
     field.is_generated = has(5, " generated");
-    field.is_limited =
-        is_required || has(2, "unsigned") || type.starts_with("tiny") || type.ends_with("char") ||
-        type.ends_with("binary") ||
-        is_one_of(type, {"smallint", "mediumint", "decimal", "enum", "set", "bit", "year"});
+    field.is_limited = is_required || has(2, "unsigned") || type.starts_with("tiny") ||
+                       type.ends_with("char") || type.ends_with("binary") ||
+                       is_one_of(type, {"smallint", "mediumint", "decimal", "float", "double",
+                                        "enum", "set", "bit", "year"});
     const bool has_default = row[4] && !(is_mariadb && row[4] == "NULL");
     if (has_default && !has(5, "default_generated"))
       field.constant = mysql_constant(type, *row[4], is_mariadb);

@@ -48,6 +48,21 @@ bool Column::fits(Bytes key) const {
   return is_sql_text(key) && std::ranges::count_if(key, begins_character) <= limit;
 }
 
+// Documents and arrays are left out, since reading them back costs much. So are words, as in an
+// enum.
+bool Column::may_change(Bytes value) const {
+  if (type == kText || type == kBytes) return is_padded || std::ssize(value) > limit;
+  if (type == kOpaque || type == kUntyped || value.starts_with('{') || value.starts_with('['))
+    return false;
+  if (form.kind == KeyForm::kDecimal && !form.is_sqlite) {
+    const size_t scale = value.size() - std::min(value.find('.'), value.size() - 1) - 1;
+    return scale > form.scale || value.find_first_not_of("-.0123456789") != Bytes::npos;
+  }
+  if (can_be_key()) return form.kind == KeyForm::kZonedDateTime || !fits(value);
+  if (type_sql == "boolean") return value != "t" && value != "f";
+  return value.find_first_of("0123456789") != Bytes::npos;
+}
+
 bool Column::fits_keys_after(Bytes prefix) const {
   if (has_form()) return form.fits_keys_after(prefix);
   if (type == kBytes && is_padded) return std::ssize(prefix) <= limit;

@@ -54,6 +54,9 @@ struct Column {
   bool takes(Bytes value) const;
   // Whether the column would give the same bytes back.
   bool fits(Bytes key) const;
+  // Whether the column may give the value back rounded, or in a spelling that is_same_cell() takes
+  // for another value.
+  bool may_change(Bytes value) const;
   bool fits_keys_after(Bytes prefix) const;  // whether any key with this prefix fits
   std::string fitting_keys() const;          // describes them, for error messages
 };

@@ -13,6 +13,7 @@
 //       Otherwise the session ends, and its rows are not used.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -72,6 +73,12 @@ inline Failure as_store_wide(Failure failure) {
   failure.cause =
       failure.cause == Failure::kTryAgain ? Failure::kUnavailable : Failure::kMisconfigured;
   return failure;
+}
+
+// Returns true if the statement is at fault, or its table, while the database works.
+inline bool lies_in_statement(const Failure& failure) {
+  return failure.cause == Failure::kRefused || failure.cause == Failure::kFailed ||
+         (failure.cause == Failure::kMisconfigured && failure.extent != Failure::kSession);
 }
 
 // The part of a connection that passes from one client to another (session_pool.h).
@@ -137,6 +144,14 @@ class Database {
   virtual bool has_met_duplicate() const { return false; }
   // Whether ON CONFLICT has failed on the table, as it does with a DEFERRABLE key.
   virtual bool refuses_upserts() const { return false; }
+  // Runs the last calls of the open transaction. If one of them changes no row, or is at fault, the
+  // failure is kUnmarked. The commit() that follows may report it.
+  virtual MaybeFailure change_one_row_each(std::span<SqlCall> calls) {
+    MaybeFailure failure = change(calls);
+    if (failure && !lies_in_statement(*failure)) return failure;
+    if (!failure && std::ranges::all_of(calls, &SqlCall::has_changed)) return {};
+    return roll_back().value_or(Failure{Failure::kUnmarked, failure ? failure->text : kNoOwnRow});
+  }
   // From now on, a violation undoes only what follows the last savepoint.
   virtual MaybeFailure set_savepoint() = 0;
   virtual MaybeFailure commit() = 0;
@@ -183,6 +198,7 @@ class Database {
                          to_text(sql.parameters.size()));
   }
 
+  static constexpr char kNoOwnRow[] = "the writer's row is gone, or has changed";
   static constexpr int kGraceMs = 500;  // lets the database's own timeout come first
 
   const Settings& settings_;

@@ -263,15 +263,32 @@ class Postgres final : public Database {
     return {};
   }
 
+  // The calls share the pipeline of the COMMIT. A division by zero keeps that from running if one
+  // of them changes no row.
+  MaybeFailure change_one_row_each(std::span<SqlCall> calls) override {
+    for (const SqlCall& call : calls) {
+      const Sql counted{.text = "WITH changed AS (" + call.sql->text +
+                                " RETURNING 1) SELECT 1 / count(*) FROM changed",
+                        .parameters = call.sql->parameters};
+      last_counted_ = connection_.send(SqlCall{&counted, call.parameters});
+    }
+    return {};
+  }
+
   // COMMIT has a pipeline of its own. Otherwise a batch that we have given up could commit later.
   MaybeFailure commit() override {
+    const std::optional<size_t> last_counted = std::exchange(last_counted_, std::nullopt);
     if (shared_->has_our_formats) send_limits(false);  // for deferred triggers
-    if (may_await_standbys_) connection_.send(kAwaitStandbysSql);
+    if (may_await_standbys_ && !last_counted) connection_.send(kAwaitStandbysSql);
     // A COMMIT that fails would give a pinned session back to the pooler.
     if (connection_.is_pinned()) connection_.send_once("SET CONSTRAINTS ALL IMMEDIATE");
     const size_t committed = connection_.send_commit();
     session_.is_changing = session_.has_savepoint = false;
     const MaybeFailure failure = finish();
+    if (failure && last_counted && shared_->failed_reply <= *last_counted &&
+        lies_in_statement(*failure)) {
+      return Failure{Failure::kUnmarked, shared_->sqlstate == "22012" ? kNoOwnRow : failure->text};
+    }
     // A foreign table's server may have committed before its connection broke.
     const bool is_unknown = shared_->sqlstate.starts_with("08") ||
                             shared_->sqlstate.starts_with("57P") || shared_->sqlstate == "40003" ||
@@ -499,6 +516,7 @@ class Postgres final : public Database {
   bool may_have_locks_ = false;  // take_name() has run, and nothing has released them
   bool refuses_upserts_ = false;
   size_t calls_of_plans_ = 0;
+  std::optional<size_t> last_counted_;  // the last reply to change_one_row_each(), until commit()
 
   // What describe() has seen.
   std::string fingerprint_;

@@ -10,6 +10,7 @@
 #include "store_program/sql/row_checks.h"
 #include "store_program/sql/session_pool.h"
 #include "store_program/sql/sql_transaction.h"
+#include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -130,6 +131,17 @@ class SqlDriver final : public Driver {
         take_name({.name = std::string(name), .owner = std::string(owner), .joins = true}, unused);
     held_.reset();  // the first session would look like a successor
     return failure;
+  }
+
+  MaybeFailure inspect_writers(WritersFlaw& flaw) override {
+    return in_session(Access::kRead,
+                      [&] { return WritersTable(settings_, *database_).inspect(flaw); });
+  }
+
+  MaybeFailure adopt_writers(Adoption& adoption) override {
+    if (fence_ == Fence::kNone) return refused("ADOPT must follow FENCE or CLAIM");
+    return in_session(Access::kWrite,
+                      [&] { return WritersTable(settings_, *database_).adopt(adoption); });
   }
 
   MaybeFailure scan(const std::optional<std::string>& after, size_t count, Page& page) override {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "store_program/sql/write_pipeline.h"
+#include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -20,7 +21,9 @@ class Attempt {
   };
 
   Attempt(const std::map<Driver*, SqlMap>& maps, Transaction& transaction)
-      : transaction_(transaction), database_(maps.begin()->second.database) {
+      : transaction_(transaction),
+        database_(maps.begin()->second.database),
+        writers_(maps.begin()->second.settings, database_) {
     for (const auto& [driver, map] : maps)
       batches_.try_emplace(driver, map.settings, map.table, map.database);
   }
@@ -30,6 +33,7 @@ class Attempt {
     if (!failure) failure = find_kept_rows();
     if (!failure) failure = mode == kReordered ? write_reordered() : write_runs(mode);
     if (!failure) failure = check_kept_rows();
+    if (!failure && !transaction_.marks.empty()) failure = writers_.mark(transaction_.marks);
     if (failure) return failure;
     transaction_.is_unstored = false;
     failure = database_.commit();
@@ -164,6 +168,7 @@ class Attempt {
 
   Transaction& transaction_;
   Database& database_;  // any of the maps
+  WritersTable writers_;
   std::map<Driver*, WriteBatch> batches_;
   WritePipeline pipeline_;
   std::map<Driver*, std::vector<const std::string*>> kept_rows_;

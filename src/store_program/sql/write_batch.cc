@@ -3,7 +3,6 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 
 namespace cobnut::store_program {
@@ -81,18 +80,6 @@ void WriteBatch::take_states(std::span<SqlCall> calls, Steps& steps) {
   }
 }
 
-// Runs the statement for the keys of these items. `rows` is valid until the next call.
-template <typename Items, typename WriteOf>
-MaybeFailure WriteBatch::query_rows(SqlTable::Statement statement, const Items& items,
-                                    WriteOf write_of, RowsByKey& rows) {
-  SqlCall call{&table_.statements[statement]};
-  for (const auto& item : items) add_key(*std::invoke(write_of, item), call);
-  if (auto failure = database_.change({&call, 1})) return failure;
-  queried_rows_ = std::move(call.rows);
-  rows = by_key(queried_rows_);
-  return {};
-}
-
 // A row that kFind returns, and kLock has skipped, is locked by another session.
 MaybeFailure WriteBatch::lock_rows(Steps& steps) {
   std::vector<Step*> wanted;
@@ -140,7 +127,7 @@ MaybeFailure WriteBatch::send(Steps& steps, Steps& missed) {
   }
   if (auto failure = has_round_trips() ? run_remotely(calls, sent) : MaybeFailure()) return failure;
   if (auto failure = judge_counts(calls, sent, missed)) return failure;
-  return find_defaults(sent);
+  return read_back(sent);
 }
 
 // Appends the calls to `groups`, and returns the index of each. Nothing can skip a row of a group.
@@ -376,29 +363,6 @@ bool WriteBatch::is_stored(const Write& write, const Cells& row) const {
     if (value ? row[2 + i] != *value : row[2 + i].has_value()) return false;
   }
   return !table_.expiry || expiry_of(row[1]) == write.row.expires_ms;
-}
-
-// It reads the rows again, because a trigger may fill them after the statement.
-MaybeFailure WriteBatch::find_defaults(Steps& steps) {
-  std::erase_if(steps, [&](const Step& step) {
-    const Write& write = *step.write;
-    return !settings_.has_hashes() || !write.found || write.scope == Write::kWhole ||
-           (write.scope < Write::kCreate && !step.inserts) ||
-           std::ranges::all_of(table_.values, [&](const Column& column) {
-             return write.row.fields.contains(column.name);
-           });
-  });
-  if (steps.empty()) return {};
-  RowsByKey rows;
-  if (auto failure = query_rows(SqlTable::kFilled, steps, &Step::write, rows)) return failure;
-  for (const Step& step : steps) {
-    const auto row = rows.find(step.write->key);
-    for (size_t i = 0; row != rows.end() && i < table_.values.size(); i++) {
-      step.write->has_defaults |=
-          (*row->second)[1 + i] == "1" && !step.write->row.fields.contains(table_.values[i].name);
-    }
-  }
-  return {};
 }
 
 // Afterwards the first cell of each row is its whole key.

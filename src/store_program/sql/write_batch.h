@@ -10,6 +10,7 @@
 // is refused, unless the table then has what the write asked for.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -87,6 +88,8 @@ class WriteBatch {
   const std::string* given_expiry(const Write& write);
   MaybeFailure judge_uncounted(std::span<const OwnSave> saves);
   bool is_stored(const Write& write, const Cells& row) const;
+  MaybeFailure read_back(Steps& steps);
+  MaybeFailure find_changed_values(const Steps& steps);
   MaybeFailure find_defaults(Steps& steps);
   void add_key(const Write& write, SqlCall& call) {
     table_.key.bind(write.key, call.parameters, texts_);
@@ -111,5 +114,17 @@ class WriteBatch {
   ParameterTexts texts_;             // expiries, and parts of keys
   std::vector<Cells> queried_rows_;  // the result of query_rows() points into them
 };
+
+// Runs the statement for the keys of these items. `rows` is valid until the next call.
+template <typename Items, typename WriteOf>
+MaybeFailure WriteBatch::query_rows(SqlTable::Statement statement, const Items& items,
+                                    WriteOf write_of, RowsByKey& rows) {
+  SqlCall call{&table_.statements[statement]};
+  for (const auto& item : items) add_key(*std::invoke(write_of, item), call);
+  if (auto failure = database_.change({&call, 1})) return failure;
+  queried_rows_ = std::move(call.rows);
+  rows = by_key(queried_rows_);
+  return {};
+}
 
 }  // namespace cobnut::store_program

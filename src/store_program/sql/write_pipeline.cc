@@ -21,7 +21,7 @@ MaybeFailure WritePipeline::run(std::span<const WriteRun> runs) {
   std::map<WriteBatch*, Steps> sent;
   for (const Planned& each : planned_) sent[each.batch].push_back(each.step);
   for (auto& [batch, steps] : sent) {
-    if (auto failure = batch->find_defaults(steps)) return failure;
+    if (auto failure = batch->read_back(steps)) return failure;
   }
   return {};
 }

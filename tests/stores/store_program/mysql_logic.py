@@ -51,10 +51,10 @@ def test_time_zone(fixture: MysqlFixture) -> None:
         assert fixture.sql(f"SELECT at, {HOURS_AHEAD.format('changed')} FROM t ORDER BY id") == [
             f"{text}.250|{hours}" for text in texts]
         for spelling in ("2037-10-25T01:30:00", "20371025013000", "37/10/25 1:30", " 2037-10-25 01:30:00 "):
-            assert client.call(*put(0, at=spelling)) == 1 and client.hash(0)[b"at"] == b"2037-10-25 01:30:00.000"
+            assert client.call(*put(0, at=spelling)) == 2 and client.hash(0)[b"at"] == b"2037-10-25 01:30:00.000"
         for wrong in ("soon", "", "2037-02-30 00:00:00", "2037-01-01 00:00:00 or so", "1969-12-31 23:00:00"):
             fails(client.call(*put(0, at=wrong)), "ERR")
-        assert client.call(*put(0, at="0000-00-00")) == 1 and client.hash(0)[b"at"] == b"0000-00-00 00:00:00.000"
+        assert client.call(*put(0, at="0000-00-00")) == 2 and client.hash(0)[b"at"] == b"0000-00-00 00:00:00.000"
         assert fixture.start(columns="id, ends").call("GET", 1) == b"2038-01-19 03:14:07"
 
 
@@ -90,7 +90,7 @@ def test_sql_modes(fixture: MysqlFixture) -> None:
         fails(client.call(*put("k", a="too long")), "ERR", "too long")
         for key, value in (("", b"x"), ("", b""), ("k", b""), ("k", b"\\'\"")):
             write = put(key, "REPLACE", AUTUMN * 1000, a=value, b=value, c="", at="2020-1-1")
-            assert (reply := client.call(*write)) == 1, (mode, key, reply)
+            assert (reply := client.call(*write)) == 2, (mode, key, reply)  # the time is respelled
             assert client.hash(key) == {b"a": value, b"b": value, b"c": b"", b"at": b"2020-01-01 00:00:00"}, mode
         assert client.call("SCAN", 0) == [b"0", [b"", b"k"]] and client.call("PEXPIRETIME", "k") == AUTUMN * 1000
         load = r"""SELECT id, concat("\"$2", 0 || 1, count(*)) AS day FROM t WHERE id = $1 GROUP BY b"""
