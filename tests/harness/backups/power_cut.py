@@ -2,7 +2,8 @@
 
 Each frame tells how much of its file was on disk when it was written. The rest may be lost, unless a sync ended after
 the last frame and the server has acted on that. So cut only the log of a server that was under a steady load with
-`appendfsync everysec`: nothing waits for its syncs. Only the end of a compaction does, so that is never cut.
+`appendfsync everysec`: nothing waits for its syncs. Only the end of a compaction does, and the record of an attempt to
+send a batch to a store. So these are never cut.
 """
 import os
 import random
@@ -13,6 +14,7 @@ FILE_HEADER_BYTES = 128
 FRAME_HEADER = struct.Struct("<8xQ8xI4x")  # bytes of the records; units of the file that were on disk
 UNIT = 8
 KIND_AT, CYCLE = 4, 4  # the byte of a record that has its kind; the kind that ends a compaction
+OPEN_ATTEMPT = re.compile(rb"attempts:.* [0-9a-f]{16}-\d+ [01] \d", re.DOTALL)  # src/store/attempts/attempt_record.h
 
 
 def synced_bytes(content: bytes) -> int:
@@ -22,7 +24,8 @@ def synced_bytes(content: bytes) -> int:
         synced = max(synced, durable * UNIT)
         records = at + FRAME_HEADER.size
         at = records + size + -size % UNIT
-        if size and content[records + KIND_AT:records + KIND_AT + 1] == bytes([CYCLE]):
+        if size and content[records + KIND_AT:records + KIND_AT + 1] == bytes([CYCLE]) or (
+                OPEN_ATTEMPT.search(content, records, at)):
             synced = at
     return min(synced, len(content))
 

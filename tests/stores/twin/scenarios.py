@@ -4,16 +4,19 @@ from __future__ import annotations
 import functools
 from collections.abc import Sequence
 
-from tests.harness.fixtures.stores import StoreFixture
+from tests.harness.fixtures.stores import THROUGH, StoreFixture
 from tests.harness.marks import Scenario, long, unsanitized, variant
 from tests.harness.runner import Counts
 
+from ..shop import Shop
 from .behind import BehindTrial
 from .databases import Databases, MysqlDatabases, PostgresDatabases
+from .shop_trial import ShopTrial
 from .through import ThroughTrial
 from .trial import Trial
 
 KINDS = {"postgres": PostgresDatabases, "mysql": MysqlDatabases}
+SHOP_MODES = {"behind": "write behind write-delay 20ms", "through": THROUGH}
 
 
 def run(fixture: StoreFixture, kind: type[Databases], trials: Sequence[tuple[type[Trial], int]],
@@ -48,3 +51,25 @@ def for_each_kind(*scenarios: Scenario) -> dict[str, Scenario]:
 
 
 SHORT_TWINS, SEEDED_TWINS = for_each_kind(twin), for_each_kind(twin_through, twin_behind)
+
+
+def shop_twin(kind: str, mode: str, in_group: bool, events: int, has_table: bool = True) -> Scenario:
+    """Returns a scenario that meets so many events. Without cobnut_writers, all of them are planned ones."""
+    def scenario(fixture: StoreFixture, seeds: range) -> Counts:
+        table = fixture.database("postgres" if kind == "pgbouncer" else kind)
+        shop = Shop(fixture, table, SHOP_MODES[mode], has_table=has_table, is_pooled=kind == "pgbouncer")
+        trial = ShopTrial(shop, seeds[0], in_group)
+        return trial.run(trial.all_events() if has_table else trial.planned_events(), events)
+
+    what = "stops, kills, power cuts and lost answers" if has_table else "planned changes without cobnut_writers"
+    scenario.__doc__ = f"a shop's tables and audit equal the twin's after each of {events} {what}"
+    return scenario
+
+
+LAYOUTS = {"alone": False, "group": True}
+SEEDED_TWINS |= {f"twin_shop_{mode}_{layout}_{kind}": long(shop_twin(kind, mode, in_group, events))
+                 for kind, events in (("postgres", 100), ("mysql", 100), ("sqlite", 15), ("pgbouncer", 15))
+                 for mode in SHOP_MODES for layout, in_group in LAYOUTS.items()}
+SEEDED_TWINS |= {f"twin_shop_planned_{kind}": long(shop_twin(kind, "behind", True, 50, has_table=False))
+                 for kind in KINDS}
+SEEDED_TWINS["twin_shop_sqlite"] = unsanitized(shop_twin("sqlite", "behind", False, 4))

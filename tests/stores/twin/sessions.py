@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import ctypes
 import functools
+import sqlite3
 from typing import Optional
 
 from tests.harness.mysql import Mysql
@@ -74,3 +75,16 @@ class MysqlSession:
 
     def close(self) -> None:
         self.library.mysql_close(self.connection)
+
+
+class SqliteSession:
+    def __init__(self, path: str) -> None:
+        self.connection = sqlite3.connect(path, timeout=60, isolation_level=None, check_same_thread=False)
+        self.connection.executescript("PRAGMA synchronous = OFF; PRAGMA foreign_keys = ON")
+
+    def run(self, statement: str) -> Rows:
+        return tuple(tuple(None if cell is None else str(cell) for cell in row)
+                     for row in self.connection.execute(statement))
+
+    def close(self) -> None:
+        self.connection.close()
