@@ -130,14 +130,16 @@ def hot_key_rates(ours: Kind, database: Postgres, rounds: int, writes: int) -> l
     return load.medians(["CHECK (body >= 0)", ""], rounds, measure)
 
 
+def through_rate(ours: Kind, database: Postgres, writes: int, pipeline: int) -> float:
+    """Of one client that sets new keys."""
+    database.sql("TRUNCATE written")
+    with ours.server(options=flags_of(database, "through", "written")) as server:
+        server.load([("SET", "written:first", VALUE)])
+        words = load.benchmark(server, ["SET", f"written:{R}", VALUE], pipeline,
+                               load.whole_rounds(writes, pipeline, 1), NEW_KEYS, 1)
+        return load.per_second(load.run(server, words, core=None))
+
+
 def pipeline_rates(ours: Kind, database: Postgres, rounds: int, writes: int) -> list[float]:
     """Of one client with a pipeline, and without one."""
-    def measure(pipeline: int) -> float:
-        database.sql("TRUNCATE written")
-        with ours.server(options=flags_of(database, "through", "written")) as server:
-            server.load([("SET", "written:first", VALUE)])
-            words = load.benchmark(server, ["SET", f"written:{R}", VALUE], pipeline,
-                                   load.whole_rounds(writes, pipeline, 1), NEW_KEYS, 1)
-            return load.per_second(load.run(server, words, core=None))
-
-    return load.medians([PIPELINE, 1], rounds, measure)
+    return load.medians([PIPELINE, 1], rounds, lambda pipeline: through_rate(ours, database, writes, pipeline))

@@ -12,6 +12,8 @@ stores_counters transactions a second by write-behind, each with an order, its l
 stores_outage   bytes of the outboxes of two hot counters after many increments while the database is away; after one
 stores_hot_key  INCRs a second of 50 clients on one key by write-through, in a table with a check; beside one without
 stores_pipeline SETs a second of one client by write-through, 100 at a time; beside one at a time
+stores_once     write-behind with the AOF, and write-through of one client, with the table cobnut_writers; beside the
+                same without it. `--binary` with an earlier release gives that release's rates in both columns
 stores_latency  the 99.9th percentile of steady GETs while 50 other clients miss in a store that takes 200 ms; beside
                 no misses
 stores_waiters  CPU of one client's miss while 4,000 clients wait for the store of another map; beside none that wait
@@ -40,10 +42,11 @@ from ..report import judged
 from . import maps, snapshot, store_writes
 from .maps import NEW_KEYS, READ_KEYS, READS_A_SECOND, VALUE
 
-HIT, MISSES, BEHIND, DELETES, COUNTERS, OUTAGE, HOT_KEY, PIPELINE, LATENCY, WAITERS = ROW_NAMES = [
+HIT, MISSES, BEHIND, DELETES, COUNTERS, OUTAGE, HOT_KEY, PIPELINE, ONCE, LATENCY, WAITERS = ROW_NAMES = [
     "stores_hit", "stores_misses", "stores_behind", "stores_deletes", "stores_counters", "stores_outage",
-    "stores_hot_key", "stores_pipeline", "stores_latency", "stores_waiters"]
+    "stores_hot_key", "stores_pipeline", "stores_once", "stores_latency", "stores_waiters"]
 HIT_MUST, MISSES_MUST, BEHIND_MUST = 1.02, 2, 10  # ratios
+ONCE_BEHIND_MUST, ONCE_THROUGH_MUST = 0.9, 0.85  # ratios
 LATENCY_MUST = WAITERS_MUST = 1.25  # they must not change; this ratio allows for noise
 WAITING_CLIENTS = 4000
 TABLES = """
@@ -82,7 +85,7 @@ def load_map(server: Metered, rows: int) -> None:
 
 
 def rate_row(label: str, ours: float, other: float, must: float) -> None:
-    judged.row(label, f"{ours:.0f} ({ours / other:.1f}x)", f"{other:.0f}", f"{must}x", "",
+    judged.row(label, f"{ours:.0f} ({ours / other:.2f}x)", f"{other:.0f}", f"{must}x", "",
                judged.verdict(other / ours, 1 / must, None))
 
 
@@ -123,8 +126,8 @@ def miss_rates(ours: Kind, database: Postgres, client: str, rounds: int, rows: i
     return mine, its
 
 
-def behind_rate(ours: Kind, database: Postgres, writes: int) -> float:
-    with ours.server(options=map_flags(database, "key:*", "written", "write behind")) as server:
+def behind_rate(ours: Kind, database: Postgres, writes: int, *flags: str) -> float:
+    with ours.server(options=[*map_flags(database, "key:*", "written", "write behind"), *flags]) as server:
         server.load([("GET", "key:none")])
         began = time.perf_counter()
         load.run(server, load.benchmark(server, ["SET", f"key:{R}", VALUE], 16, writes, NEW_KEYS), core=None)
@@ -151,6 +154,22 @@ def write_rates(ours: Kind, database: Postgres, rounds: int, writes: int) -> tup
 
     mine, its = load.medians([True, False], rounds, measure)
     return mine, its
+
+
+def once_rows(ours: Kind, database: Postgres, rounds: int, behind_writes: int, through_writes: int) -> None:
+    def compare(rate: Callable[[], float]) -> list[float]:
+        def measure(has_table: bool) -> float:
+            database.sql(f"DROP TABLE IF EXISTS cobnut_writers; {script * has_table} TRUNCATE written; CHECKPOINT")
+            return rate()
+
+        return load.medians([True, False], rounds, measure)
+
+    script = subprocess.run([ours.program, "--print-sql", *store_writes.flags_of(database, "through", "written")],
+                            capture_output=True, text=True, check=False).stdout
+    mine, its = compare(lambda: behind_rate(ours, database, behind_writes, "--appendonly", "yes"))
+    rate_row(f"{ONCE}, write-behind with cobnut_writers; without: rows a second", mine, its, ONCE_BEHIND_MUST)
+    mine, its = compare(lambda: store_writes.through_rate(ours, database, through_writes, 1))
+    rate_row(f"{ONCE}, write-through with cobnut_writers; without: writes a second", mine, its, ONCE_THROUGH_MUST)
 
 
 def latency_row(ours: Kind, database: Postgres, client: str, rounds: int, seconds: float) -> None:
@@ -224,6 +243,8 @@ def run(wanted: Callable[[str], bool], steady_writes: str, ours: Kind, rounds: i
         if wanted(PIPELINE):
             unjudged_row(f"{PIPELINE}, write-through in a pipeline; without: writes a second",
                          *store_writes.pipeline_rates(ours, database, rounds, amount(5000)))
+        if wanted(ONCE):
+            once_rows(ours, database, rounds, amount(100_000), amount(3000))
         if wanted(LATENCY):
             latency_row(ours, database, steady_writes, rounds, max(1, amount(100_000) / READS_A_SECOND))
         if wanted(WAITERS):
