@@ -6,6 +6,7 @@ import functools
 import os
 import resource
 import shutil
+import time
 
 from tests.harness import WAIT_SECONDS, resp, until
 from tests.harness.failover_group import PATIENT_MS, Group, Member
@@ -16,6 +17,7 @@ from tests.harness.small_disk import SmallDisk
 from .disks import form_with_disks, hanging_call, hanging_write
 
 TIMEOUT_MS = 2000
+UNANSWERED_SECONDS = 0.6  # The members ask each other for a report four times a second.
 ENDLESS_SCRIPT = "redis.call('SET', 'key', 'unfinished') while true do end"
 
 
@@ -216,6 +218,17 @@ def test_failed_disk_is_found(group: Group) -> None:
     with disks[replica].switch.at(SYNCS_FAIL):
         await_risk(master, f"{replica.address} cannot save")
     await_spare(group)
+
+
+def test_reports_after_failed_save(group: Group) -> None:
+    """the others hear of a member again as soon as it can save, and not only after half a node timeout"""
+    disks = form_with_disks(group, PATIENT_MS)
+    master, replica = await_spare(group), group.replicas()[0]
+    with disks[replica].switch.at(SYNCS_FAIL):
+        assert resp.is_error(replica.ask("CLUSTER", "SAVECONFIG"))
+        time.sleep(UNANSWERED_SECONDS)
+    replica.configure("timeout", 1234)
+    until("the master sees the new option", lambda: master.glance()["failover_peers_differing"] == "1")
 
 
 def test_lost_directory_is_found(group: Group) -> None:

@@ -59,6 +59,7 @@ bool must_replace_unlisted_master(const BusContext& bus) {
 
 std::optional<AdminRequest> Failover::take(BusContext& bus, const Input& input) {
   if (bus.failover.peers.empty()) begin(bus);
+  if (std::exchange(owes_reports_, !bus.can_save) && bus.can_save) close_links_of_askers(bus);
   if (const auto* received = std::get_if<input::Received>(&input)) return receive(bus, *received);
   has_news_ = true;
   if (std::holds_alternative<input::Tick>(input)) tick(bus);

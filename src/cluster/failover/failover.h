@@ -42,7 +42,8 @@ class Failover {
   Forming forming_;
   GivingWay giving_way_;
   GroupStatus status_;
-  bool has_news_ = false;  // An input has come that may concern forming or the table of nodes.
+  bool has_news_ = false;      // An input has come that may concern forming or the table of nodes.
+  bool owes_reports_ = false;  // A save has failed, so questions may have got no answer.
   // This is the last term of this master that has taken effect in its shards.
   uint64_t begun_term_ = 0;
 

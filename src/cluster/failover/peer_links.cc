@@ -105,6 +105,13 @@ void close_peer_links(BusContext& bus) {
     if (peer.link != 0) close_peer_link(bus, peer.link);
 }
 
+void close_links_of_askers(BusContext& bus) {
+  std::vector<LinkId> links;
+  for (const auto& [link, ends] : bus.links)
+    if (ends.node == nullptr) links.push_back(link);
+  for (const LinkId link : links) close_link(bus, link);
+}
+
 void peer_link_connected(BusContext& bus, const input::Connected& opened) {
   Peer* const peer = peer_at(bus, opened.link);
   if (peer == nullptr) return;

@@ -20,6 +20,9 @@ Seed entry_of(const BusContext& bus, const NodeAddress& address);
 void maintain_peer_links(BusContext& bus, bool is_urgent);
 // Closes the links to all entries. The next tick dials them again.
 void close_peer_links(BusContext& bus);
+// Closes the links on which others ask this node. They dial and ask again, where they would
+// otherwise wait for the answer to a question that this node has dropped.
+void close_links_of_askers(BusContext& bus);
 
 // These three ignore the inputs of other links.
 void peer_link_connected(BusContext& bus, const input::Connected& opened);

@@ -37,6 +37,9 @@ std::string flaw_of_member(const BusContext& bus, const NodeId& id) {
   if (peer == nullptr || !peer->answers) return name + " does not answer";
   if (id == bus.myself().head().id) return {};
   if (!peer->report.is_ready) return name + " is not in sync";
+  // A master that cannot be dialed judges by the last statuses whether it may give way.
+  if (bus.myself().is_master() && last_status(bus, id) == nullptr)
+    return name + " has not reported to this master yet";
   const Peer* const hidden = hidden_from(bus, *peer);
   return hidden != nullptr ? name + " cannot reach " + hidden->label() : "";
 }

@@ -9,6 +9,8 @@ constexpr size_t kDialsPerTickMin = 32;
 constexpr int64_t kRedialMsMax = 1000;
 constexpr int kRandomPingChoices = 5;
 constexpr size_t kFewVoters = 32;  // so many can afford to ping each other twice as often
+// A silence counts from the first unanswered ping, so this is added to each failover of a group.
+constexpr int64_t kMasterPingMs = 250;
 
 // The longer a node is silent, the rarer are the attempts.
 bool is_time_to_dial(const BusContext& bus, const Node& node) {
@@ -46,6 +48,7 @@ bool is_time_to_ping(const BusContext& bus, const Node& node) {
   // Gossip does not tell a replica its rank, and does not renew a master's lease.
   const Node& myself = bus.myself();
   const int64_t age_ms = bus.since(node.answered_ping_ms);
+  if (bus.rules.members_vote && &node == myself.master && age_ms >= kMasterPingMs) return true;
   if (&node.head() == &myself.head() || !node.knows_us || bus.rules.members_vote)
     return age_ms >= half_ms / 2;
   if (!node.has_slots() || !myself.has_slots()) return false;
