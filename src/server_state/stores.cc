@@ -222,7 +222,7 @@ StoreStats Stores::stats(const Store& store, MapNumber map) const {
   stats.outbox_keys = count(outboxes_.loads[map].keys);
   stats.outbox_bytes = count(outboxes_.loads[map].bytes);
   stats.forced_merges = store.progress.forced_merges.load();
-  stats.set_aside = count(outboxes_.loads[map].set_aside);
+  stats.set_aside = count(outboxes_.loads[map].set_aside) + count(outboxes_.loads[map].displaced);
   return stats;
 }
 

@@ -128,10 +128,14 @@ std::pair<Outbox::Entries::iterator, bool> Outbox::find_or_add(const Key& key) {
 Outbox::Share Outbox::share_of(const Entries::value_type& named) {
   const auto& [key, entry] = named;
   const bool is_shared = !entry.steps.empty() && entry.steps.back().change == entry.change;
-  const size_t value_bytes = entry.change && !is_shared ? entry.change->bytes() : 0;
-  return {entry.map, 1, std::ssize(entry.steps),
+  const size_t value_bytes = (entry.change && !is_shared ? entry.change->bytes() : 0) +
+                             (entry.displaced ? entry.displaced->change.bytes() : 0);
+  return {entry.map,
+          1,
+          std::ssize(entry.steps),
           static_cast<int64_t>(sizeof(named) + key.size() + value_bytes + entry.step_bytes),
-          !entry.set_aside.empty()};
+          !entry.set_aside.empty(),
+          entry.set_aside.empty() && entry.displaced != nullptr};
 }
 
 // Adds before it subtracts, so that no other thread sees totals of 0 while entries exist.
@@ -147,6 +151,7 @@ void Outbox::count(const Share& before, const Share& after) {
   add(&OutboxUsage::steps, &Share::steps);
   add(&OutboxUsage::bytes, &Share::bytes);
   add(&OutboxUsage::set_aside, &Share::set_aside);
+  add(&OutboxUsage::displaced, &Share::displaced);
 }
 
 std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {

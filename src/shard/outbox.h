@@ -69,6 +69,7 @@ struct OutboxStep {
   bool is_refused = false;   // the next change of its key takes it along
   bool is_held = false;      // it has been refused, so later deletes may overtake it (O15)
   bool builds = false;       // a write-through that fails with the step before it (O13)
+  bool edits = false;        // it makes its values from the old ones, as an increment does (O29)
   bool is_lone_set = false;  // a write-through whose request only overwrites this key
   bool is_followed = false;  // another change lies between its place and its last change
   uint64_t request = 0;      // the first change of the request or batch that has made it
@@ -99,6 +100,12 @@ constexpr Bytes kReplaced = "another server may have written since, and its row 
 constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, kReplaced};
 }  // namespace outdated
 
+// The parts of an outdated entry that later writes of its key have not overwritten (O29).
+struct DisplacedWrite {
+  RowChange change;
+  std::string reason;  // one of outdated::kAll
+};
+
 struct OutboxEntry {
   uint64_t number = 0;  // Sequence number of the key's last change. All keys share one counter.
   // All unsent changes as one. Null for a write-through change of a previous master or process,
@@ -108,6 +115,7 @@ struct OutboxEntry {
   // Why the entry is held back until an operator acts, or empty if it is not.
   std::string set_aside;
   std::list<OutboxStep> steps;  // Only Outbox adds and removes them, or replaces their changes.
+  std::shared_ptr<const DisplacedWrite> displaced;  // It is null if there is none.
 
   // -- The remaining fields are local to this process: they are neither persisted nor replicated.
   Position position = 0;
@@ -142,6 +150,7 @@ struct OutboxEntry {
 struct alignas(64) OutboxUsage {
   std::atomic<int64_t> keys{0}, steps{0}, bytes{0};
   std::atomic<int64_t> set_aside{0};  // number of those keys that are held back for an operator
+  std::atomic<int64_t> displaced{0};  // number of the other keys that have a displaced write
 };
 struct AllOutboxes {
   std::array<OutboxUsage, kMapNumbers> loads;
@@ -225,7 +234,7 @@ class Outbox {
   // The contribution of one entry to its map's OutboxUsage.
   struct Share {
     MapNumber map = kNoMap;
-    int64_t keys = 0, steps = 0, bytes = 0, set_aside = 0;
+    int64_t keys = 0, steps = 0, bytes = 0, set_aside = 0, displaced = 0;
   };
   void set_filled(bool is_filled);
   OutboxEntry* look_up(Bytes key) const;

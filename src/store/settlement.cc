@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "executor/stores/displaced_writes.h"
 #include "executor/stores/outbox_records.h"
 #include "store/changed_rows.h"
 
@@ -373,7 +374,7 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
   } else if (entry.answer != Answer::kStored || entry.lacks_defaults) {
     map.context.forget(shard, key, effects);
   }
-  remove_outbox_entry(server_, key, effects);
+  finish_outbox_entry(server_, key, effects);
 }
 
 void Settlement::settle_answered(MapWriter& map, uint64_t role_epoch) {

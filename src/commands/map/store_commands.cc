@@ -9,6 +9,7 @@
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
 #include "executor/deferred/deferred_reply.h"
+#include "executor/stores/displaced_writes.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "server_state/server.h"
@@ -72,15 +73,20 @@ Bytes state_of_store(const StoreStats& stats) {
   return stats.held_up_by.empty() ? "up" : "held-up";
 }
 
+// Returns an empty text if nothing of the entry waits for an operator.
+Bytes reason_of_dead_letter(const OutboxEntry& entry) {
+  return entry.set_aside.empty() && entry.displaced ? entry.displaced->reason : entry.set_aside;
+}
+
 void reply_store(Context& cx, MapNumber map) {
   const std::string* oldest = nullptr;
   const int64_t now_ms = cx.keys.shards()[0]->keyspace.clock_ms();
   int64_t since_ms = now_ms;
   std::vector<std::pair<Bytes, Bytes>> aside;
   for_each_entry(cx, map, [&](const std::string& key, const OutboxEntry& entry) {
-    if (!entry.set_aside.empty()) {
-      if (aside.size() < kAsideListedMax) aside.emplace_back(key, entry.set_aside);
-    } else if (oldest == nullptr || entry.since_ms < since_ms) {
+    const Bytes reason = reason_of_dead_letter(entry);
+    if (!reason.empty() && aside.size() < kAsideListedMax) aside.emplace_back(key, reason);
+    if (entry.set_aside.empty() && (oldest == nullptr || entry.since_ms < since_ms)) {
       oldest = &key;
       since_ms = entry.since_ms;
     }
@@ -122,16 +128,22 @@ bool drop_key(Context& cx, const Key& key) {
 }
 
 // Memory may have the row of an outdated entry, which now stands for that row again.
+void retry_entry(Context& cx, Store& store, const Key& key) {
+  const OutboxEntry& entry = *cx.server.shards.of(key.position).outbox.find(key.bytes);
+  if (entry.is_outdated() || entry.displaced != nullptr) drop_key(cx, key);
+  if (!entry.set_aside.empty()) set_outbox_entry_aside(cx.server, key, {}, cx.keys.effects());
+  if (entry.displaced != nullptr) retry_displaced_write(cx.server, store, key, cx.keys.effects());
+}
+
+// A write-through that the store refuses is given up, so no displaced write may join one.
 void retry_store(Context& cx, MapNumber map) {
-  std::vector<std::pair<std::string, bool>> keys;
+  Store& store = *cx.server.stores.of(map);
+  std::vector<std::string> keys;
   for_each_entry(cx, map, [&](const std::string& key, const OutboxEntry& entry) {
-    if (!entry.set_aside.empty()) keys.emplace_back(key, entry.is_outdated());
+    if (!entry.set_aside.empty() || (entry.displaced && !entry.is_through)) keys.push_back(key);
   });
-  for (const auto& [key, is_outdated] : keys) {
-    if (is_outdated) drop_key(cx, Key(key));
-    set_outbox_entry_aside(cx.server, Key(key), {}, cx.keys.effects());
-  }
-  cx.server.stores.of(map)->retry();
+  for (const std::string& key : keys) retry_entry(cx, store, Key(key));
+  store.retry();
   cx.reply.integer(static_cast<int64_t>(keys.size()));
 }
 

@@ -10,6 +10,7 @@
 
 #include "cluster/runtime/replica_set_data.h"
 #include "commands/testing/test_server.h"
+#include "executor/stores/displaced_writes.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/testing/test_stores.h"
@@ -55,7 +56,13 @@ struct StoredMap {
   void note_stored(Bytes key) {
     outbox_of(key).edit(Key(key),
                         [](OutboxEntry& own) { own.answer = OutboxEntry::Answer::kStored; });
-    remove_outbox_entry(server, Key(key), nullptr);
+    finish_outbox_entry(server, Key(key), nullptr);
+  }
+  // The key's entry becomes outdated, and the next read finds this row.
+  void outdate(const std::string& key, StoreRow row) {
+    set_outbox_entry_aside(server, Key(key), outdated::kReplaced, nullptr);
+    run("map.evict " + key);
+    run_with_row("type " + key, std::move(row));
   }
 
   TestServer node;
@@ -224,6 +231,64 @@ TEST_CASE_FIXTURE(StoredHashes, "O9: an outdated entry is not served, until the 
     CHECK(run("map.store m:* retry") == ":1");
     CHECK(run("hget m:a x") == "\"old\"");
   }
+}
+
+TEST_CASE_FIXTURE(StoredHashes, "O29: later writes leave the other parts of an outdated entry") {
+  const StoreRow row{StoreRow::Kind::kHash, {"x", "10", "y", "20", "z", "30"}};
+  struct Case {
+    std::vector<std::string> outdated, later;
+    std::string values;  // after RETRY, or empty if nothing is left to retry
+  };
+  const Case cases[] = {
+      {{"hset m:a x 1 y 2"}, {"hset m:a y 3", "hset m:a z 4"}, R"(["1", "3", "4"])"},
+      {{"hset m:a x 1 y 2"}, {"hset m:a y 3", "hdel m:a x"}, ""},
+      {{"hset m:a x 1"}, {"del m:a"}, ""},
+      {{"hdel m:a x"}, {"hset m:a y 3"}, R"([nil, "3", "30"])"},
+      {{"hincrby m:a x 1"}, {"hincrby m:a x 1", "hincrby m:a x 1"}, R"(["13", "20", "30"])"},
+      {{"hincrby m:a x 5"}, {"hset m:a x 7"}, ""},
+      {{"hset m:a x 100"}, {"hincrby m:a x 2"}, R"(["102", "20", "30"])"},
+      {{"del m:a"}, {"hset m:a y 3", "hset m:a z 4"}, R"([nil, "3", "4"])"},
+      {{"del m:a", "hset m:a x 1"}, {"hincrby m:a x 2"}, R"(["3", nil, nil])"}};
+  for (const Case& each : cases) {
+    for (const bool is_stored : {false, true}) {
+      INFO(each.outdated[0], ", then ", each.later[0], is_stored ? ", which is stored" : "");
+      run("map.store m:* drop m:a");
+      run("map.evict m:a");
+      run_with_row("hlen m:a", row);
+      for (const std::string& line : each.outdated) run(line);
+      outdate("m:a", row);
+      for (const std::string& line : each.later) {
+        run(line);
+        if (is_stored) note_stored("m:a");
+      }
+      const bool is_left = !each.values.empty();
+      CHECK(server.stores.stats(store, server.maps.in_force().find("m:*")).set_aside == is_left);
+      CHECK(run("map.store m:* retry") == (is_left ? ":1" : ":0"));
+      if (is_left) CHECK(run("hmget m:a x y z") == each.values);
+      CHECK(run("map.store m:* retry") == ":0");
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O29: a new string replaces an outdated one, but an edit does not") {
+  const StoreRow row{StoreRow::Kind::kString, {"10"}};
+  run_with_row("incrby m:a 5", row);
+  std::string later = "incr m:a", value;
+  SUBCASE("an increment") {
+    outdate("m:a", row);
+    value = "\"16\"";
+  }
+  SUBCASE("the row has the outdated increment already") {
+    outdate("m:a", {StoreRow::Kind::kString, {"15"}});
+  }
+  SUBCASE("a new value") {
+    outdate("m:a", row);
+    later = "set m:a 7";
+  }
+  run(later);
+  note_stored("m:a");
+  CHECK(run("map.store m:* retry") == (value.empty() ? ":0" : ":1"));
+  if (!value.empty()) CHECK(run("get m:a") == value);
 }
 
 TEST_CASE_FIXTURE(StoredHashes, "F10: a load gets the fields that were pending when it began") {

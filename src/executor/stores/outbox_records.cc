@@ -24,15 +24,40 @@ constexpr ChangeName kChangeNames[] = {
     {"delete", RowChange::Kind::kDelete, StoreRow::Kind::kAbsent},
     {"expire", RowChange::Kind::kExpire, StoreRow::Kind::kAbsent}};
 constexpr Bytes kThrough = "through";
-constexpr size_t kNumberAt = 3, kKindAt = 4, kTextsAt = 7;
+constexpr size_t kNumberAt = 3, kKindAt = 4;
+constexpr size_t kRowHeadWords = 3, kPartsHeadWords = 3;  // They go before the texts, or the parts.
 constexpr Bytes kPartsMark = "9223372036854775807", kNeedsRowMark = "9223372036854775806";
 constexpr Bytes kStepMark = "9223372036854775805", kStepsDoneMark = "9223372036854775804";
+constexpr Bytes kDisplacedMark = "9223372036854775803";
 constexpr Bytes kStepNames[] = {"plain", "structural", "delete", "unordered"};  // by Kind
 constexpr Bytes kBasisNames[] = {"null", "value", "null-sum", "sum", "nothing"};
 constexpr size_t kHasOld = 1, kIsSum = 2, kNoBasis = 4;  // indexes of these
-constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepPartsAt = 11;
+constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepScopeAt = 8;
+constexpr size_t kReasonAt = 5, kCountAt = 6, kDisplacedRowAt = 7;
 constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
 constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
+
+// Adds the words "kind expiry keeps text...". `expiry` is the text of the row's expiry.
+void add_row_args(std::vector<Bytes>& argv, const RowChange& change, Bytes expiry) {
+  const ChangeName* const name = std::ranges::find_if(kChangeNames, [&](const ChangeName& each) {
+    return each.change == change.kind && each.row == change.row.kind;
+  });
+  argv.insert(argv.end(), {name->name, expiry, change.keeps_expiry ? "1" : "0"});
+  argv.insert(argv.end(), change.row.texts.begin(), change.row.texts.end());
+}
+
+// Adds the words "scope expiry inserts part...".
+void add_parts_args(std::vector<Bytes>& argv, const RowChange& change) {
+  argv.insert(argv.end(), {kScopeNames[static_cast<size_t>(change.scope)],
+                           change.expiry_number != 0 ? "1" : "0", change.needs_row() ? "0" : "1"});
+  for (const auto& field : change.fields) {
+    const RowChange::Basis* const basis = change.basis_of(field.first);
+    const size_t name =
+        basis == nullptr ? kNoBasis : (basis->old ? kHasOld : 0) | (basis->is_sum ? kIsSum : 0);
+    argv.insert(argv.end(),
+                {field.first, kBasisNames[name], name & kHasOld ? Bytes(*basis->old) : Bytes()});
+  }
+}
 
 // Each of these calls write(std::span<const Bytes>) with its records.
 
@@ -62,12 +87,9 @@ void with_put_args(Bytes key, uint64_t change_number, const RowChange* change, F
   const std::string number = std::to_string(change_number);
   std::vector<Bytes> argv = {kOutboxCommand, key, "PUT", number, kThrough};
   if (change == nullptr) return write(argv);
-  argv[kKindAt] = std::ranges::find_if(kChangeNames, [&](const ChangeName& each) {
-                    return each.change == change->kind && each.row == change->row.kind;
-                  })->name;
+  argv.pop_back();
   const std::string expiry = to_text(change->row.expiry_ms);
-  argv.insert(argv.end(), {expiry, change->keeps_expiry ? "1" : "0"});
-  argv.insert(argv.end(), change->row.texts.begin(), change->row.texts.end());
+  add_row_args(argv, *change, expiry);
   write(argv);
   with_parts_args(key, number, *change, write);
   const Bytes needs_row[] = {kOutboxCommand, key, "DONE", kNeedsRowMark, number};
@@ -80,18 +102,24 @@ void with_step_args(Bytes key, uint64_t previous, const OutboxStep& step, F writ
   const std::string numbers[] = {std::to_string(step.number), std::to_string(step.order),
                                  std::to_string(previous)};
   std::vector<Bytes> argv;
-  argv.reserve(kStepPartsAt + 3 * change.fields.size());
+  argv.reserve(kStepScopeAt + kPartsHeadWords + 3 * change.fields.size());
   argv.insert(argv.end(), {kOutboxCommand, key, "DONE", kStepMark, numbers[0], numbers[1],
-                           numbers[2], kStepNames[static_cast<size_t>(step.kind)],
-                           kScopeNames[static_cast<size_t>(change.scope)],
-                           change.expiry_number != 0 ? "1" : "0", change.needs_row() ? "0" : "1"});
-  for (const auto& field : change.fields) {
-    const RowChange::Basis* const basis = change.basis_of(field.first);
-    const size_t name =
-        basis == nullptr ? kNoBasis : (basis->old ? kHasOld : 0) | (basis->is_sum ? kIsSum : 0);
-    argv.insert(argv.end(),
-                {field.first, kBasisNames[name], name & kHasOld ? Bytes(*basis->old) : Bytes()});
-  }
+                           numbers[2], kStepNames[static_cast<size_t>(step.kind)]});
+  add_parts_args(argv, change);
+  write(argv);
+}
+
+template <typename F>
+void with_displaced_args(Bytes key, const OutboxEntry& entry, F write) {
+  const std::string number = std::to_string(entry.number);
+  std::vector<Bytes> argv = {kOutboxCommand, key, "DONE", kDisplacedMark, number};
+  if (entry.displaced == nullptr) return write(argv);
+  const RowChange& change = entry.displaced->change;
+  const std::string count = std::to_string(kRowHeadWords + change.row.texts.size());
+  const std::string expiry = to_text(change.row.expiry_ms);
+  argv.insert(argv.end(), {entry.displaced->reason, count});
+  add_row_args(argv, change, expiry);
+  add_parts_args(argv, change);
   write(argv);
 }
 
@@ -110,6 +138,7 @@ void with_entry_args(Bytes key, const OutboxEntry& entry, F write) {
   const std::string number = std::to_string(entry.number);
   const Bytes aside[] = {kOutboxCommand, key, "ASIDE", number, entry.set_aside};
   if (!entry.set_aside.empty()) write(aside);
+  if (entry.displaced != nullptr) with_displaced_args(key, entry, write);
 }
 
 // Replies about the key wait for the first of the records.
@@ -119,20 +148,21 @@ auto writer_to(Effects& effects, const Key& key) {
   };
 }
 
-// nullptr: the arguments are malformed.
-std::shared_ptr<const RowChange> change_in(std::span<const Bytes> argv, uint64_t number) {
-  const auto* const name = std::ranges::find(kChangeNames, argv[kKindAt], &ChangeName::name);
-  if (name == std::end(kChangeNames) || argv.size() < kTextsAt) return nullptr;
-  const std::optional<int64_t> expiry_ms = parse_int(argv[kKindAt + 1]);
-  const size_t texts = argv.size() - kTextsAt;
+// Reads the words of add_row_args(). nullptr: they are malformed.
+std::shared_ptr<const RowChange> change_in(std::span<const Bytes> words, uint64_t number) {
+  if (words.size() < kRowHeadWords) return nullptr;
+  const auto* const name = std::ranges::find(kChangeNames, words[0], &ChangeName::name);
+  if (name == std::end(kChangeNames)) return nullptr;
+  const std::optional<int64_t> expiry_ms = parse_int(words[1]);
+  const size_t texts = words.size() - kRowHeadWords;
   const bool fits = name->row == StoreRow::Kind::kHash
                         ? texts % 2 == 0
                         : texts == (name->row == StoreRow::Kind::kString);
   if (!expiry_ms || !fits) return nullptr;
   return std::make_shared<const RowChange>(
       RowChange{.kind = name->change,
-                .row = {name->row, {argv.begin() + kTextsAt, argv.end()}, *expiry_ms},
-                .keeps_expiry = argv[kKindAt + 2] == "1",
+                .row = {name->row, {words.begin() + kRowHeadWords, words.end()}, *expiry_ms},
+                .keeps_expiry = words[2] == "1",
                 .insert_number = number});
 }
 
@@ -173,31 +203,60 @@ size_t index_in(const Bytes (&names)[kCount], Bytes name) {
   return static_cast<size_t>(std::ranges::find(names, name) - names);
 }
 
-// The step has the row of `sum`. Nothing: the arguments are malformed.
-std::optional<RowChange> change_of_step(std::span<const Bytes> argv, const RowChange& sum,
-                                        uint64_t number) {
-  const size_t scope = index_in(kScopeNames, argv[kStepKindAt + 1]);
-  if (scope == std::size(kScopeNames) || (argv.size() - kStepPartsAt) % 3 != 0) return std::nullopt;
+// Reads the words of add_parts_args(). The change has the row of `sum`. Nothing: they are
+// malformed.
+std::optional<RowChange> change_of_parts(std::span<const Bytes> words, const RowChange& sum,
+                                         uint64_t number) {
+  if (words.size() < kPartsHeadWords || (words.size() - kPartsHeadWords) % 3 != 0)
+    return std::nullopt;
+  const size_t scope = index_in(kScopeNames, words[0]);
+  if (scope == std::size(kScopeNames)) return std::nullopt;
   RowChange change{.kind = sum.kind,
                    .row = sum.row,
                    .keeps_expiry = sum.keeps_expiry,
                    .scope = static_cast<RowChange::Scope>(scope),
                    .scope_number = number,
-                   .expiry_number = argv[kStepKindAt + 2] == "1" ? number : 0,
-                   .insert_number = argv[kStepKindAt + 3] == "1" ? number : 0};
-  for (size_t i = kStepPartsAt; i < argv.size(); i += 3) {
-    const size_t basis = index_in(kBasisNames, argv[i + 1]);
+                   .expiry_number = words[1] == "1" ? number : 0,
+                   .insert_number = words[2] == "1" ? number : 0};
+  for (size_t i = kPartsHeadWords; i < words.size(); i += 3) {
+    const size_t basis = index_in(kBasisNames, words[i + 1]);
     if (basis > kNoBasis) return std::nullopt;
-    change.fields.emplace(argv[i], number);
+    change.fields.emplace(words[i], number);
     if (basis == kNoBasis) continue;
-    change.bases.push_back({std::string(argv[i]), std::nullopt, (basis & kIsSum) != 0});
-    if (basis & kHasOld) change.bases.back().old = argv[i + 2];
+    change.bases.push_back({std::string(words[i]), std::nullopt, (basis & kIsSum) != 0});
+    if (basis & kHasOld) change.bases.back().old = words[i + 2];
   }
   return change;
 }
 
+// nullptr: the arguments are malformed.
+std::shared_ptr<const DisplacedWrite> displaced_write_in(std::span<const Bytes> argv,
+                                                         uint64_t number) {
+  if (argv.size() < kDisplacedRowAt || std::ranges::count(outdated::kAll, argv[kReasonAt]) == 0)
+    return nullptr;
+  const std::span<const Bytes> words = argv.subspan(kDisplacedRowAt);
+  const uint64_t count = parse_uint(argv[kCountAt]).value_or(UINT64_MAX);
+  const auto row = count <= words.size() ? change_in(words.first(count), number) : nullptr;
+  auto change = row ? change_of_parts(words.subspan(count), *row, number) : std::nullopt;
+  if (!change || change->scope == RowChange::Scope::kWhole) return nullptr;
+  return std::make_shared<const DisplacedWrite>(
+      DisplacedWrite{std::move(*change), std::string(argv[kReasonAt])});
+}
+
+bool apply_displaced(Server& server, std::span<const Bytes> argv, Effects* effects) {
+  const auto number = argv.size() >= kReasonAt ? parse_uint(argv[kPartsNumberAt]) : std::nullopt;
+  if (!number) return false;
+  auto displaced = displaced_write_in(argv, *number);
+  if (displaced == nullptr && argv.size() > kReasonAt) return false;
+  const Key key(argv[1]);
+  const OutboxEntry* const entry = server.shards.of(key.position).outbox.find(key.bytes);
+  if (entry != nullptr && entry->number == *number)
+    set_displaced_write(server, key, std::move(displaced), effects);
+  return true;
+}
+
 bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
-  if (argv.size() < kStepPartsAt) return false;
+  if (argv.size() < kStepScopeAt + kPartsHeadWords) return false;
   const auto number_at = [&](size_t i) { return parse_uint(argv[i]).value_or(UINT64_MAX); };
   const uint64_t number = number_at(kPartsNumberAt), order = number_at(kOrderAt);
   const uint64_t previous = number_at(kOrderAt + 1);
@@ -211,7 +270,8 @@ bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
     const Outbox::Placed* const placed = outbox.find_step(some);
     return placed != nullptr ? &placed->named->second : nullptr;
   };
-  std::optional<RowChange> change = change_of_step(argv, *entry->change, number);
+  std::optional<RowChange> change =
+      change_of_parts(argv.subspan(kStepScopeAt), *entry->change, number);
   if (!change || (owner_of(order) != nullptr && owner_of(order) != entry)) return false;
   // A copy that was made between the PUT and this record has no steps. It keeps their sum.
   const bool lacks_steps = previous != 0 && owner_of(previous) != entry;
@@ -306,6 +366,16 @@ void record_outbox_entry(Server& server, const Key& key, Effects* effects) {
                   std::ref(write));
 }
 
+void set_displaced_write(Server& server, const Key& key,
+                         std::shared_ptr<const DisplacedWrite> displaced, Effects* effects) {
+  Shard& shard = server.shards.of(key.position);
+  shard.outbox.edit(key, [&](OutboxEntry& entry) {
+    entry.displaced = std::move(displaced);
+    if (effects != nullptr) with_displaced_args(key.bytes, entry, writer_to(*effects, key));
+  });
+  shard.publish_all_memory();
+}
+
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects) {
   Shard& shard = server.shards.of(key.position);
   shard.fetches.cancel(key.bytes);  // this changes whether the entry stands in for the row
@@ -360,10 +430,13 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
                               [](RowChange& change, uint64_t) { change.insert_number = 0; });
   }
   if (argv[2] == "DONE" && argv[kNumberAt] == kStepMark) return apply_step(server, argv, effects);
+  if (argv[2] == "DONE" && argv[kNumberAt] == kDisplacedMark)
+    return apply_displaced(server, argv, effects);
   const Key key(argv[1]);
   if (argv[2] == "PUT" && argv.size() > kKindAt) {
     const bool is_through = argv[kKindAt] == kThrough;
-    std::shared_ptr<const RowChange> change = is_through ? nullptr : change_in(argv, number);
+    std::shared_ptr<const RowChange> change =
+        is_through ? nullptr : change_in(argv.subspan(kKindAt), number);
     if (!is_through && change == nullptr) return false;
     server.shards.of(key.position).outbox.expect_entry();
     server.stores.note_number(number);

@@ -9,6 +9,8 @@
 //   OUTBOX key DONE 9223372036854775806 number
 //   OUTBOX key DONE 9223372036854775805 number order previous kind scope expiry inserts part...
 //   OUTBOX key DONE 9223372036854775804 order
+//   OUTBOX key DONE 9223372036854775803 number [reason count kind expiry keeps text...
+//                                               scope expiry inserts part...]
 //
 // No entry has one of these large numbers, so a version that does not know a form skips it. The
 // first three follow a PUT, which has the sum of all unsent changes.
@@ -20,6 +22,8 @@
 //           field, what it has built on (nothing, null, value, null-sum or sum), and the old value.
 //           Without it, as up to 0.5.0, the entry is one step whose order is unknown.
 //   ...804  says that the store has the steps up to this order.
+//   ...803  is the entry's displaced write (O29), or says that it has none. `count` words describe
+//           the row as in a PUT, and the rest names the parts as in a step.
 //
 // All functions REQUIRE that the shard of the key is held. `effects` is nullptr if changes are not
 // being recorded.
@@ -46,8 +50,10 @@ void put_outbox_step(Server& server, const Key& key, uint64_t previous, OutboxSt
 void remove_outbox_steps(Server& server, const Key& key, uint64_t order, Effects* effects);
 // Records the entry again, after its steps were changed in place.
 void record_outbox_entry(Server& server, const Key& key, Effects* effects);
-// The next two functions REQUIRE that the key has an outbox entry, and that `key` does not point
+// The next three functions REQUIRE that the key has an outbox entry, and that `key` does not point
 // into that entry.
+void set_displaced_write(Server& server, const Key& key,
+                         std::shared_ptr<const DisplacedWrite> displaced, Effects* effects);
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);
 void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
 // At startup, sets aside the outbox entries that have no store (O9). If `is_old_file` says that

@@ -180,6 +180,39 @@ TEST_CASE_FIXTURE(OutboxNode, "O9: a start sets aside what has no store, or come
   CHECK(log.find("storeless")->set_aside == outdated::kNoStore);
 }
 
+TEST_CASE_FIXTURE(OutboxNode, "O29: a copy has the displaced write, and damage to it is found") {
+  const RowChange change = {.row = {StoreRow::Kind::kHash, {"x", "1", "y", "2"}},
+                            .scope = RowChange::Scope::kPatch,
+                            .fields = {{"x", 3}},
+                            .bases = {{"x", "0", true}}};
+  put("m:a", 7, new_string());
+  set_displaced_write(server, Key("m:a"),
+                      std::make_shared<const DisplacedWrite>(
+                          DisplacedWrite{change, std::string(outdated::kPromoted)}),
+                      nullptr);
+  OutboxNode other;
+  const std::shared_ptr<const DisplacedWrite> copy = copy_to(other, "m:a").displaced;
+  REQUIRE(copy != nullptr);
+  CHECK(copy->reason == outdated::kPromoted);
+  CHECK(copy->change.row.texts == change.row.texts);
+  CHECK(copy->change.basis_of("x")->old == "0");
+
+  const std::vector<Bytes> head = {"m:a", "DONE", "9223372036854775803", "7"};
+  std::vector<Bytes> whole = head;
+  whole.insert(whole.end(), {outdated::kPromoted, "5", "hash", "-1", "0", "x", "1", "patch", "0",
+                             "1", "x", "sum", "0"});
+  CHECK(apply(whole));
+  std::mt19937 random(29);
+  for (int i = 0; i < 2000; i++) {
+    constexpr Bytes kWords[] = {"", "0", "3", "99", "-1", "string", "delete", "whole", "nothing"};
+    std::vector<Bytes> damaged(whole.begin(), whole.end() - random() % 2 * (random() % 14));
+    damaged[3 + random() % (damaged.size() - 3)] = kWords[random() % std::size(kWords)];
+    if (apply(damaged)) REQUIRE(copy_to(other, "m:a").number == 7);
+  }
+  CHECK(apply(head));
+  CHECK(find("m:a")->displaced == nullptr);
+}
+
 TEST_CASE_FIXTURE(OutboxNode, "a random record is refused, or leaves an entry that can be copied") {
   const std::vector<std::vector<Bytes>> choices = {
       {"m:a"},

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/log.h"
-#include "base/text.h"
+#include "executor/stores/displaced_writes.h"
 #include "executor/stores/outbox_records.h"
 #include "store_protocol/store_protocol.h"
 
@@ -115,15 +114,6 @@ void merge_steps(OutboxStep& step, const OutboxStep& last, StepPlace place) {
   if (last.kind == StepKind::kUnordered) step.kind = last.kind;
 }
 
-// Clients do not see an outdated entry, so their next change builds on the row, and replaces the
-// entry (O9). That happens at most once for each entry.
-void warn_of_replaced_entry(const Store& store, const Key& key) {
-  constexpr size_t kKeyShown = 128;
-  log::warning("store",
-               "map '%s': a new write of '%s' has replaced its outdated one, which is lost",
-               printable(store.name).c_str(), log::user_data(key.bytes, kKeyShown).c_str());
-}
-
 void note_marks(const Store& store, const OutboxStep& step) {
   ChangeMarks& marks = *store.marks;
   const bool deletes = step.kind == StepKind::kDelete;
@@ -141,7 +131,8 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   const bool is_through = store.source.write == StoreWrite::kThrough;
   const OutboxEntry* entry = shard.outbox.find(key.bytes);
   step.is_held = entry != nullptr && !entry->set_aside.empty();  // O15, also if that is outdated
-  if (step.is_held && entry->is_outdated()) warn_of_replaced_entry(store, key);
+  auto displaced = entry != nullptr ? displaced_by(*entry, change, step.edits) : nullptr;
+  const bool displaces = entry != nullptr && displaced != entry->displaced;
   if (shard.outbox.unsent(key.bytes) == nullptr || entry->answer == OutboxEntry::Answer::kStored)
     entry = nullptr;
   // An entry that was made in the other mode, or without steps, is taken along as a whole.
@@ -178,6 +169,7 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   put_outbox_entry(server, key, step.number, sum != nullptr ? sum : step.change, is_through,
                    effects);
   put_outbox_step(server, key, previous, std::move(step), effects);
+  if (displaces) set_displaced_write(server, key, std::move(displaced), effects);
 }
 
 }  // namespace cobnut
