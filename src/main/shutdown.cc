@@ -189,8 +189,8 @@ bool Shutdown::is_unsafe() {
 // Clients are served meanwhile. Without a log the outbox goes before that: if all nodes stop, no
 // successor will send it, and this master soon loses its lease.
 void Shutdown::hand_over() {
-  constexpr int64_t kStalledMs =
-      2000;  // A successor gets an outbox that does not shrink for so long.
+  // A successor gets an outbox that does not shrink for so long.
+  constexpr int64_t kStalledMs = 2000;
   const ShutdownFlags asked = flags();
   if (bus_ == nullptr || (!asked.failover && (asked.now || asked.nosave))) return;
   const InterruptHandler hurries(&server_.lifecycle);

@@ -44,8 +44,8 @@ void log_relations(const Server& server, const Store& store,
   if (apart.empty()) return;
   log::warning("store",
                "the writes of map '%s' keep no order with those of %s in the same database, except "
-               "that of deletes. Give "
-               "these maps the same store-address, credentials and store-writer",
+               "that of deletes. Give these maps the same store-address, credentials and "
+               "store-writer",
                name.c_str(), apart.c_str());
 }
 

@@ -50,8 +50,8 @@ class FakeDatabase {
   std::string failing_command;  // Each MGET or SCAN gets an error while this names it.
   bool is_tree = false;         // The field x of its table refers to another row, with a cascade.
   bool has_writers = false;     // whether it has the table cobnut_writers
-  bool commits_failed_batches =
-      false;  // whether a batch that gets an error still leaves its id there
+  // Whether a batch that gets an error still leaves its id there.
+  bool commits_failed_batches = false;
   // Sees the writes of each batch, and returns the reply to it. Empty: the batch is stored.
   std::function<std::string(const std::string&)> on_batch = [](const std::string&) { return ""; };
   std::atomic<int> pings{0}, batches{0};
