@@ -75,6 +75,9 @@ int64_t GroupWorld::fail_for_good(size_t victim, int64_t kind) {
   const auto cut_off = [&](Port port) {
     for (const size_t member : listed_) cut_between(victim, member, kForGoodMs, port);
   };
+  const auto has_data = [&](size_t member) {
+    return !(*this)[member].settings.failover.only_votes;
+  };
   say(victim, "Failure " + std::to_string(kind));
   switch (kind) {
     case 0:
@@ -88,8 +91,8 @@ int64_t GroupWorld::fail_for_good(size_t victim, int64_t kind) {
       break;
     case 3:
       cut_off(Port::kClients);
-      // Behind a proxy, only the silence of most replicas shows the fault.
-      if (replicas_with_data().size() <= listed_.size() / 2 || chance(2))
+      // Behind a proxy, only the silence of several replicas shows the fault.
+      if (std::ranges::count_if(listed_, has_data) <= 2 || chance(2))
         machine.silent_ports.port_ms = now_ms() + random_below(kKnockMs);
       break;
     case 8:

@@ -50,8 +50,9 @@ NodeIds fit_replicas(const BusContext& bus) {
 
 // The replicas use the port of clients, and send an ACK each second. This also finds a fault behind
 // a proxy, which answers the probes of the port. A replica that is silent on the bus too is slow.
+// A member that only votes sends no ACK, so it does not count.
 bool are_most_replicas_silent(const BusContext& bus) {
-  const size_t majority = majority_of(bus.copy.roster->lists.back().witnesses.size());
+  const size_t majority = majority_of(members_with_data(bus, bus.copy.roster->lists.back()).size());
   const auto talks_on_bus = [&](const NodeId& id) {
     return bus.since(bus.copy.statuses.at(id).heard_ms) < kReplicaSilenceMs / 2;
   };
