@@ -17,6 +17,7 @@ constexpr int64_t kSoonMs = 5;  // the sleep while the session waits for the ser
 constexpr int64_t kCheckEveryMs = 1000;
 // A replica connects and acknowledges once a second.
 constexpr int64_t kReplicaSilenceMs = 2000, kReplicaReturnMs = 5000;
+constexpr int64_t kHandoverGapMs = 1000;   // No monitor replaces a new master so soon.
 constexpr int64_t kClaimsMostMs = 60'000;  // the longest wait for a name, if a lease never ends
 
 }  // namespace
@@ -173,6 +174,10 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
                           context_.health.is_failing(StoreHealth::kLoads);
   const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
   if (now_ms < failed_ms_ + pause_ms) return std::min(failed_ms_ + pause_ms - now_ms, kIdleMs);
+  // Right after a handover nobody else can have led, so the old master may stop at once.
+  const bool follows_handover =
+      forces_next_fence_ && now_ms - role_began_ms_ < kHandoverGapMs &&
+      server_.stores.promotion_in(role_epoch).succession == Succession::kAll;
   StoreLink::Claim claim = StoreLink::Claim::kFree;
   if (const MaybeStoreFailure failed = fence(&claim)) {
     fail(*failed);
@@ -190,7 +195,8 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
     const bool is_used =
         claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
     if (is_used) suspect_other_writer();
-    gap_ended_ms_ = is_used || claim == StoreLink::Claim::kKept ? 0 : monotonic_clock_ms();
+    const bool has_gap = !is_used && claim != StoreLink::Claim::kKept && !follows_handover;
+    gap_ended_ms_ = has_gap ? monotonic_clock_ms() : 0;
   }
   if (pending_takeover_) store.progress.taken_over.store(UINT64_MAX);
   context_.health.set_fenced(false);

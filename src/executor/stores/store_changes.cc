@@ -237,12 +237,10 @@ void note_store_changes(Context& cx, Args args, OldValues old) {
     const bool builds =
         change->kind != RowChange::Kind::kDelete &&
         (cx.client.never_waits || changed.builds || !change->row.makes_key(cx.keys.now_ms()));
-    OutboxStep step{
-        .number = number,
-        .builds = builds,
-        .edits = store->has_hashes ? is_increment(cx.spec) : changed.builds && !changed.is_replaced,
-        .is_lone_set = !builds && changed.is_replaced && args.key_count() == 1,
-        .request = effects.first_outbox_number(number)};
+    OutboxStep step{.number = number,
+                    .builds = builds,
+                    .is_lone_set = !builds && changed.is_replaced && args.key_count() == 1,
+                    .request = effects.first_outbox_number(number)};
     if (effects.store_request.first_number == 0) effects.store_request.first_number = number;
     step.transaction = effects.store_request.first_number;
     add_outbox_change(cx.server, *store, key, std::move(*change), std::move(step), &effects);
