@@ -430,7 +430,7 @@ Executor::Gathered Executor::run_solo(Session& session, Request& request) {
   close_output();
   home_.locks.unlock_all();
   const AwaitedPositions needs = home_.locks.take_log_needs();
-  if (reply_reveals_keys(*request.spec, server_.backups) && refused_.empty()) {
+  if (reply_awaits_changes(request, server_.backups) && refused_.empty()) {
     const Awaits awaits = home_.locks.take_awaits(request);
     session.reply_needs.add_positions(home_.locks.take_needs(request, needs), awaits);
     session.reply_needs.add_write(position_of_write(*request.spec, server_), awaits);

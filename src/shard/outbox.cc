@@ -33,6 +33,12 @@ void Outbox::count_in(AllOutboxes& all, uint32_t shard) {
   if (is_filled_) all.filled.add(shard);
 }
 
+size_t DisplacedSteps::bytes() const {
+  size_t sum = 0;
+  for (const Step& step : steps) sum += step.change.bytes();
+  return sum;
+}
+
 void Outbox::set_filled(bool is_filled) {
   if (std::exchange(is_filled_, is_filled) == is_filled || all_ == nullptr) return;
   is_filled ? all_->filled.add(shard_) : all_->filled.remove(shard_);
@@ -129,7 +135,7 @@ Outbox::Share Outbox::share_of(const Entries::value_type& named) {
   const auto& [key, entry] = named;
   const bool is_shared = !entry.steps.empty() && entry.steps.back().change == entry.change;
   const size_t value_bytes = (entry.change && !is_shared ? entry.change->bytes() : 0) +
-                             (entry.displaced ? entry.displaced->change.bytes() : 0);
+                             (entry.displaced ? entry.displaced->bytes() : 0);
   return {entry.map,
           1,
           std::ssize(entry.steps),

@@ -69,7 +69,6 @@ struct OutboxStep {
   bool is_refused = false;   // the next change of its key takes it along
   bool is_held = false;      // it has been refused, so later deletes may overtake it (O15)
   bool builds = false;       // a write-through that fails with the step before it (O13)
-  bool edits = false;        // it makes its values from the old ones, as an increment does (O29)
   bool is_lone_set = false;  // a write-through whose request only overwrites this key
   bool is_followed = false;  // another change lies between its place and its last change
   uint64_t request = 0;      // the first change of the request or batch that has made it
@@ -100,10 +99,17 @@ constexpr Bytes kReplaced = "another server may have written since, and its row 
 constexpr std::array kAll = {kOldFile, kNoStore, kSlotLeft, kOldLog, kPromoted, kReplaced};
 }  // namespace outdated
 
-// The parts of an outdated entry that later writes of its key have not overwritten (O29).
-struct DisplacedWrite {
-  RowChange change;
-  std::string reason;  // one of outdated::kAll
+// The steps of an outdated entry whose key was written again (O29).
+struct DisplacedSteps {
+  struct Step {
+    uint64_t order;
+    OutboxStep::Kind kind;
+    RowChange change;
+  };
+  std::vector<Step> steps;  // There is at least one.
+  std::string reason;       // one of outdated::kAll
+
+  size_t bytes() const;
 };
 
 struct OutboxEntry {
@@ -115,7 +121,7 @@ struct OutboxEntry {
   // Why the entry is held back until an operator acts, or empty if it is not.
   std::string set_aside;
   std::list<OutboxStep> steps;  // Only Outbox adds and removes them, or replaces their changes.
-  std::shared_ptr<const DisplacedWrite> displaced;  // It is null if there is none.
+  std::shared_ptr<const DisplacedSteps> displaced;  // It is null if there are none.
 
   // -- The remaining fields are local to this process: they are neither persisted nor replicated.
   Position position = 0;
@@ -150,7 +156,7 @@ struct OutboxEntry {
 struct alignas(64) OutboxUsage {
   std::atomic<int64_t> keys{0}, steps{0}, bytes{0};
   std::atomic<int64_t> set_aside{0};  // number of those keys that are held back for an operator
-  std::atomic<int64_t> displaced{0};  // number of the other keys that have a displaced write
+  std::atomic<int64_t> displaced{0};  // number of the other keys that have displaced steps
 };
 struct AllOutboxes {
   std::array<OutboxUsage, kMapNumbers> loads;

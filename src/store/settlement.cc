@@ -186,6 +186,13 @@ void Settlement::note_doubt(Held& held) {
   if (ChangeQueue::Item* const item = queue_.find(held.step->id)) item->is_in_doubt = true;
 }
 
+void Settlement::remove_stored_step(Held& held) {
+  Effects* const effects = is_paused(held) ? nullptr : held.effects;
+  if (held.entry.displaced != nullptr)
+    note_overtaking(server_, held.sent.map->store, held.key, *held.step->change, effects);
+  remove_outbox_steps(server_, held.key, held.step->order, effects);
+}
+
 void Settlement::note_stored(Held& held) {
   OutboxEntry& entry = held.entry;
   MapWriter& map = *held.sent.map;
@@ -197,8 +204,8 @@ void Settlement::note_stored(Held& held) {
   entry.lacks_defaults |= held.sent.result.has_defaults;
   entry.settle_tickets(held.step->number, {});
   const bool is_last = held.is_last();
-  remove_outbox_steps(server_, held.key, held.step->order,
-                      is_paused(held) ? nullptr : held.effects);
+  const JoinedRecords joined(entry.displaced != nullptr ? held.effects : nullptr);
+  remove_stored_step(held);
   if (is_last) {
     // A trigger may have changed the value, and the next patch must build on the new one (O19).
     entry.lacks_defaults |=
@@ -374,7 +381,12 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
   } else if (entry.answer != Answer::kStored || entry.lacks_defaults) {
     map.context.forget(shard, key, effects);
   }
-  finish_outbox_entry(server_, key, effects);
+  if (!finish_outbox_entry(server_, key, effects)) return;
+  // No scan finds these steps, because their orders are old.
+  for (const OutboxStep& step : shard.outbox.find(key.bytes)->steps) {
+    queue_.add(ChangeQueue::item_of(*shard.outbox.find_step(step.order), shard.lock.id(),
+                                    map.store.source.is_sql()));
+  }
 }
 
 void Settlement::settle_answered(MapWriter& map, uint64_t role_epoch) {

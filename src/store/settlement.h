@@ -45,6 +45,7 @@ class Settlement {
 
   bool judge_unit(const SentStep& sent, const StepBatch& batch);
   void judge_refusal(const SentStep& sent, const StepBatch& batch);
+  void remove_stored_step(Held& held);
   void note_stored(Held& held);
   void note_doubt(Held& held);
   void note_failure(Held& held);

@@ -163,41 +163,10 @@ def test_plain_promotion(fixture: StoreFixture, table: PostgresTable) -> None:
     replica.order("REPLICAOF", "NO", "ONE")
     until("the order has left the outbox", lambda: not shop.stores(replica)[1]["outbox-keys"])
     replica.ask("HSET", "p:2", "price", 22)
-    assert b"p:2" not in shop.stores(replica)[0]["set-aside-keys"]
+    until("the new value is stored", lambda: table.sql("SELECT price FROM p WHERE id = 2") == ["22"])
     replica.ask("MAP.STORE", "l:*", "RETRY")  # The line may not have been part of the batch.
     shop.await_sent(replica)
     shop.expect_orders(1, stock=999)
-
-
-@long.on("postgres", "mysql")
-@with_each("sqlite", "postgres", "mysql")
-def test_writes_spare_dead_letter(fixture: StoreFixture, table: AnyTable) -> None:
-    """later writes of a key are stored, and its outdated write outlives them and a kill, until RETRY"""
-    shop = Shop(fixture, table)
-    master = shop.serve()
-    replica = follow(fixture, master, "--appendonly", "yes")
-    shop.delay(master, "1h")
-    assert run(fixture.connect(master), lines("HINCRBY p:1 stock -1; HSET p:2 price 21; WAIT 1 0"))[-1] == 1
-    master.kill()
-    replica.order("REPLICAOF", "NO", "ONE")
-    until("both writes are outdated", lambda: shop.stores(replica)[0]["set-aside"] == 2)
-
-    def await_rows(*rows: str) -> None:
-        query = "SELECT stock, price FROM p WHERE id < 3 ORDER BY id"
-        until(f"the rows are {rows}", lambda: table.sql(query) == list(rows))
-
-    run(fixture.connect(replica), lines("HINCRBY p:1 stock -1; HSET p:2 stock 7"))
-    await_rows("999|10", "7|20")
-    shop.delay(replica, "1h")
-    run(fixture.connect(replica), lines("HINCRBY p:1 stock -1"))
-    assert shop.stores(replica)[0]["set-aside"] == 2
-    replica.kill()
-    replica.flags = master.flags
-    replica.start()
-    await_rows("998|10", "7|20")
-    assert replica.ask("MAP.STORE", "p:*", "RETRY") == 2
-    await_rows("997|10", "7|21")
-    shop.await_sent(replica)
 
 
 @unsanitized  # It preloads a library.

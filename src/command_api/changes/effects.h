@@ -255,6 +255,8 @@ class Effects final : public MutationListener {
   // Writes an outbox record, whose key is argv[1]. The log gets it, whatever the key's map says.
   // `put` is the key if the record creates an outbox entry, which replies about the key wait for.
   void write_outbox(std::span<const Bytes> argv, const Key* put = nullptr);
+  // The reply waits for the request's outbox records, as if they had put an entry for this key.
+  void await_outbox_records(const Key& key) { outbox_puts_.push_back(keep(key)); }
   // The number of the first change that has made an entry since begin(). It is `next` if none has.
   uint64_t first_outbox_number(uint64_t next) {
     if (outbox_puts_.empty()) first_outbox_number_ = next;

@@ -127,15 +127,21 @@ bool drop_key(Context& cx, const Key& key) {
   return drop_row(cx.server.shards.of(key.position), key, Event::kEvicted);
 }
 
+// A crash must not undo an operator's decision after its reply.
+void await_decision(Context& cx, const Key& key) {
+  if (Effects* const effects = cx.keys.effects()) effects->await_outbox_records(key);
+}
+
 // Memory may have the row of an outdated entry, which now stands for that row again.
 void retry_entry(Context& cx, Store& store, const Key& key) {
   const OutboxEntry& entry = *cx.server.shards.of(key.position).outbox.find(key.bytes);
+  await_decision(cx, key);
   if (entry.is_outdated() || entry.displaced != nullptr) drop_key(cx, key);
   if (!entry.set_aside.empty()) set_outbox_entry_aside(cx.server, key, {}, cx.keys.effects());
-  if (entry.displaced != nullptr) retry_displaced_write(cx.server, store, key, cx.keys.effects());
+  if (entry.displaced != nullptr) retry_displaced_steps(cx.server, store, key, cx.keys.effects());
 }
 
-// A write-through that the store refuses is given up, so no displaced write may join one.
+// A write-through that the store refuses is given up, so no displaced step may join one.
 void retry_store(Context& cx, MapNumber map) {
   Store& store = *cx.server.stores.of(map);
   std::vector<std::string> keys;
@@ -148,9 +154,15 @@ void retry_store(Context& cx, MapNumber map) {
 }
 
 // The entry may be on its way to the store. Then the writer drops the key again when it arrives.
+// If its only dead letters are displaced steps, the later writes stay.
 void drop_entry(Context& cx, const Key& key) {
-  if (cx.server.shards.of(key.position).outbox.find(key.bytes) == nullptr)
-    return cx.reply.integer(0);
+  const OutboxEntry* const entry = cx.server.shards.of(key.position).outbox.find(key.bytes);
+  if (entry == nullptr) return cx.reply.integer(0);
+  await_decision(cx, key);
+  if (entry->displaced != nullptr && entry->set_aside.empty()) {
+    set_displaced_steps(cx.server, key, nullptr, cx.keys.effects());
+    return cx.reply.integer(1);
+  }
   drop_key(cx, key);
   remove_outbox_entry(cx.server, key, cx.keys.effects());
   cx.server.stores.resume_waiting();

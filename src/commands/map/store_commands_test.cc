@@ -54,6 +54,8 @@ struct StoredMap {
     return run(line);
   }
   void note_stored(Bytes key) {
+    for (const OutboxStep& step : entry(key).steps)
+      if (entry(key).displaced) note_overtaking(server, store, Key(key), *step.change, nullptr);
     outbox_of(key).edit(Key(key),
                         [](OutboxEntry& own) { own.answer = OutboxEntry::Answer::kStored; });
     finish_outbox_entry(server, Key(key), nullptr);
@@ -247,7 +249,8 @@ TEST_CASE_FIXTURE(StoredHashes, "O29: later writes leave the other parts of an o
       {{"hincrby m:a x 1"}, {"hincrby m:a x 1", "hincrby m:a x 1"}, R"(["13", "20", "30"])"},
       {{"hincrby m:a x 5"}, {"hset m:a x 7"}, ""},
       {{"hset m:a x 100"}, {"hincrby m:a x 2"}, R"(["102", "20", "30"])"},
-      {{"del m:a"}, {"hset m:a y 3", "hset m:a z 4"}, R"([nil, "3", "4"])"},
+      {{"hdel m:a x"}, {"hincrby m:a x 2"}, R"(["2", "20", "30"])"},
+      {{"del m:a"}, {"hset m:a y 3", "hincrby m:a z 4"}, R"([nil, "3", "4"])"},
       {{"del m:a", "hset m:a x 1"}, {"hincrby m:a x 2"}, R"(["3", nil, nil])"}};
   for (const Case& each : cases) {
     for (const bool is_stored : {false, true}) {
@@ -262,33 +265,48 @@ TEST_CASE_FIXTURE(StoredHashes, "O29: later writes leave the other parts of an o
         if (is_stored) note_stored("m:a");
       }
       const bool is_left = !each.values.empty();
-      CHECK(server.stores.stats(store, server.maps.in_force().find("m:*")).set_aside == is_left);
-      CHECK(run("map.store m:* retry") == (is_left ? ":1" : ":0"));
+      const bool is_listed = is_left || !is_stored;
+      CHECK(server.stores.stats(store, server.maps.in_force().find("m:*")).set_aside == is_listed);
+      CHECK(run("map.store m:* retry") == (is_listed ? ":1" : ":0"));
       if (is_left) CHECK(run("hmget m:a x y z") == each.values);
+      const OutboxEntry* const left = outbox_of("m:a").find("m:a");
+      CHECK((left != nullptr && left->steps.back().is_in_doubt) == is_left);
       CHECK(run("map.store m:* retry") == ":0");
     }
   }
 }
 
-TEST_CASE_FIXTURE(StoredMap, "O29: a new string replaces an outdated one, but an edit does not") {
+TEST_CASE_FIXTURE(StoredMap, "O29: a new string replaces an outdated one, but no increment does") {
   const StoreRow row{StoreRow::Kind::kString, {"10"}};
   run_with_row("incrby m:a 5", row);
-  std::string later = "incr m:a", value;
-  SUBCASE("an increment") {
-    outdate("m:a", row);
-    value = "\"16\"";
-  }
-  SUBCASE("the row has the outdated increment already") {
-    outdate("m:a", {StoreRow::Kind::kString, {"15"}});
-  }
   SUBCASE("a new value") {
     outdate("m:a", row);
-    later = "set m:a 7";
+    run("set m:a 7");
+    note_stored("m:a");
+    CHECK(run("map.store m:* retry") == ":0");
   }
-  run(later);
-  note_stored("m:a");
-  CHECK(run("map.store m:* retry") == (value.empty() ? ":0" : ":1"));
-  if (!value.empty()) CHECK(run("get m:a") == value);
+  SUBCASE("an increment moves the basis, so the row can still tell whether it has the old one") {
+    outdate("m:a", {StoreRow::Kind::kString, {"15"}});
+    run("incr m:a");
+    note_stored("m:a");
+    CHECK(entry("m:a").change->basis_of("")->old == "11");
+    CHECK(*entry("m:a").change->row.value_of("") == "16");
+  }
+  SUBCASE("after a delete, it counts from 0") {
+    run("del m:a");
+    outdate("m:a", row);
+    run("incr m:a");
+    note_stored("m:a");
+    CHECK(run("map.store m:* retry") == ":1");
+    CHECK(run("get m:a") == "\"1\"");
+  }
+  SUBCASE("DROP spares the pending write") {
+    outdate("m:a", row);
+    run("incr m:a");
+    CHECK(run("map.store m:* drop m:a") == ":1");
+    CHECK(entry("m:a").displaced == nullptr);
+    CHECK(run("get m:a") == "\"11\"");
+  }
 }
 
 TEST_CASE_FIXTURE(StoredHashes, "F10: a load gets the fields that were pending when it began") {

@@ -328,7 +328,7 @@ void DeferredCommand::reply() {
   const Request request = this->request();
   // This loop may have run no batch since HOTKEYS START.
   if (!(spec_->flags & kAtHome)) home_.clock.begin_batch();
-  if (outcome_ == Outcome::kRan ? reply_reveals_keys(*spec_, home_.server.backups)
+  if (outcome_ == Outcome::kRan ? reply_awaits_changes(request, home_.server.backups)
                                 : shows_absent_key(error_tag_)) {
     session_.reply_needs.add_positions(log_needs_);
     session_.reply_needs.add_write(written_);

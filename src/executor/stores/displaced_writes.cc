@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/decimal.h"
 #include "executor/stores/outbox_records.h"
@@ -13,6 +14,11 @@ namespace cobnut {
 namespace {
 
 using Scope = RowChange::Scope;
+using Letters = std::vector<DisplacedSteps::Step>;
+
+const OutboxEntry& entry_of_key(Server& server, const Key& key) {
+  return *server.shards.of(key.position).outbox.find(key.bytes);
+}
 
 // A change from a record of the whole row names no parts.
 RowChange with_named_parts(RowChange change) {
@@ -25,129 +31,180 @@ RowChange with_named_parts(RowChange change) {
   return change;
 }
 
-// Returns all writes of an outdated entry as one. Unlike `entry.change`, it has their bases.
-RowChange sum_of_writes(const OutboxEntry& entry) {
-  std::optional<RowChange> sum;
-  const auto add = [&](const RowChange& change) {
-    RowChange next = with_named_parts(change);
-    if (sum) next.follow(*sum);
-    sum = std::move(next);
-  };
-  if (entry.has_steps()) {
-    for (const OutboxStep& step : entry.steps) add(*step.change);
-  } else {
-    add(*entry.change);
-  }
-  if (entry.displaced != nullptr) add(entry.displaced->change);
-  return std::move(*sum);
-}
-
-// Makes the old write of a field come after an increment of it. Returns false if the old write is
-// an increment too, and the row has its result already.
-bool put_after_increment(RowChange& old, const RowChange& change, const std::string& field) {
-  const RowChange::Basis* const increment = change.basis_of(field);
-  const auto own = std::ranges::find(old.bases, field, &RowChange::Basis::field);
-  const bool has_basis = own != old.bases.end();
-  std::string* const value = old.row.value_of(field);
-  const std::string* const result = change.row.value_of(field);
-  if (increment == nullptr || !increment->is_sum || (has_basis && !own->is_sum)) return true;
-  if (value == nullptr || result == nullptr) return true;
-  if (has_basis && increment->old == *value) return false;
-
-  const auto shift = subtract_decimals(*result, (has_basis ? *own : *increment).old.value_or("0"));
-  std::optional<std::string> shifted = shift ? add_decimals(*value, *shift) : std::nullopt;
-  if (!shifted) return true;
-  *value = std::move(*shifted);
-  if (has_basis) own->old = *result;
-  return true;
-}
-
-std::optional<RowChange> rest_of_put(RowChange old, const RowChange& change, bool edits) {
-  RowChange winners = change;  // It names the fields whose new value counts.
-  std::erase_if(winners.fields, [&](const auto& field) {
-    return edits && old.fields.contains(field.first) &&
-           put_after_increment(old, change, field.first);
-  });
-  const auto is_overwritten = [&](const std::string& field) {
-    return winners.fields.contains(field);
-  };
-  std::erase_if(old.fields, [&](const auto& field) { return is_overwritten(field.first); });
-  std::erase_if(old.bases, [&](const auto& basis) { return is_overwritten(basis.field); });
-  if (change.changes_expiry()) old.expiry_number = 0;
-
-  if (old.row.kind != StoreRow::Kind::kHash || old.scope == Scope::kCreate)
-    old.scope = Scope::kPatch;         // The new write has made the row.
-  if (old.scope == Scope::kReplace) {  // It resets the fields that it does not name.
-    old.row = winners.laid_over(old.row);
-    old.fields.merge(winners.fields);
-    return old;
-  }
-  if (old.fields.empty() && !old.changes_expiry()) return std::nullopt;
-  old.row = old.laid_over(change.row);
-  return old;
-}
-
-// Returns the write that gives the row, after `change`, what it would have if `old` had gone first.
-std::optional<RowChange> rest_of(RowChange old, const RowChange& change, bool edits) {
-  if (change.kind != RowChange::Kind::kPut) return std::nullopt;
-  if (old.kind == RowChange::Kind::kPut) return rest_of_put(std::move(old), change, edits);
-  if (change.scope == Scope::kCreate) return std::nullopt;  // The row was gone already.
-  if (change.row.kind == StoreRow::Kind::kHash) {
-    const RowChange emptied = {
-        .row = {StoreRow::Kind::kHash}, .scope = Scope::kReplace, .expiry_number = 1};
-    return rest_of_put(emptied, change, edits);
-  }
-  return edits || change.fields.empty() ? std::optional(std::move(old)) : std::nullopt;
-}
-
-// Gives the key's displaced write a new sequence number, for itself and for each of its parts.
-std::pair<RowChange, uint64_t> renumbered(Server& server, const Key& key, RowChange change) {
-  server.shards.of(key.position).outbox.expect_entry();
-  const uint64_t number = server.stores.next_number();
+// Gives each part of the change this sequence number.
+RowChange with_number(RowChange change, uint64_t number) {
   change.scope_number = number;
   for (auto& field : change.fields) field.second = number;
   for (uint64_t* const part : {&change.expiry_number, &change.insert_number})
     if (*part != 0) *part = number;
-  return {std::move(change), number};
+  return change;
 }
 
-std::shared_ptr<const DisplacedWrite> displaced_write_of(Server& server, const Key& key) {
-  return server.shards.of(key.position).outbox.find(key.bytes)->displaced;
+// Returns what the change adds to the field, or nothing if it is no increment of it.
+std::optional<std::string> increment_of(const RowChange& change, Bytes field) {
+  const RowChange::Basis* const basis = change.basis_of(field);
+  const std::string* const result = change.row.value_of(field);
+  if (basis == nullptr || !basis->is_sum || result == nullptr) return std::nullopt;
+  return subtract_decimals(*result, basis->old.value_or("0"));
+}
+
+// An absent field counts as 0. A value that is no number stays.
+void add_to_field(StoreRow& row, const std::string& field, Bytes increment) {
+  if (row.value_of(field) == nullptr) row.texts.insert(row.texts.end(), {field, "0"});
+  std::string& value = *row.value_of(field);
+  value = add_decimals(value, increment).value_or(value);
+}
+
+void erase_basis(RowChange& change, Bytes field) {
+  std::erase_if(change.bases, [&](const RowChange::Basis& basis) { return basis.field == field; });
+}
+
+// An increment moves the basis together with the value. So the row still tells whether the old
+// write was stored (O19).
+void yield_field(RowChange& old, const RowChange& later, const std::string& field) {
+  if (!old.fields.contains(field)) return;
+  if (later.basis_of(field) == nullptr) {
+    old.fields.erase(field);
+    erase_basis(old, field);
+  } else if (const std::optional<std::string> increment = increment_of(later, field)) {
+    add_to_field(old.row, field, *increment);
+    const auto basis = std::ranges::find(old.bases, field, &RowChange::Basis::field);
+    if (basis == old.bases.end()) return;
+    if (auto moved = add_decimals(basis->old.value_or("0"), *increment)) basis->old = *moved;
+  }
+}
+
+void yield_parts(Letters& letters, const RowChange& later) {
+  StoreRow row = later.row;
+  for (DisplacedSteps::Step& letter : letters) {
+    RowChange& old = letter.change;
+    for (const auto& field : later.fields) yield_field(old, later, field.first);
+    if (later.changes_expiry()) old.expiry_number = 0;
+    old.scope = Scope::kPatch;  // The row exists now.
+    row = old.row = old.laid_over(row);
+  }
+  std::erase_if(letters, [](const DisplacedSteps::Step& letter) {
+    return letter.change.fields.empty() && !letter.change.changes_expiry();
+  });
+}
+
+// Makes `last` write the parts of `later` too. An increment counts from the value in `last`.
+void repeat_in(RowChange& last, RowChange later) {
+  for (const auto& [field, number] : later.fields) {
+    if (const std::optional<std::string> increment = increment_of(later, field)) {
+      add_to_field(last.row, field, *increment);
+      *later.row.value_of(field) = *last.row.value_of(field);
+    } else {
+      erase_basis(last, field);
+    }
+    last.fields.emplace(field, number);
+  }
+  last.row = later.laid_over(last.row);
+  if (!later.changes_expiry()) return;
+  last.keeps_expiry = false;
+  last.expiry_number = later.expiry_number;
+}
+
+// These letters delete the row, so they must write the later change again.
+void repeat_after(Server& server, const Store& store, Letters& letters, const RowChange& later) {
+  const bool is_deleted = letters.back().change.kind != RowChange::Kind::kPut;
+  if (is_deleted && later.scope == Scope::kCreate) return letters.clear();  // It was gone already.
+  if (later.has_whole_value() && later.bases.empty()) return letters.clear();
+  if (is_deleted && (later.fields.empty() || !store.source.inserts)) return;
+  if (is_deleted) {
+    RowChange fresh = {.row = {later.row.kind}, .scope = Scope::kCreate, .expiry_number = 1};
+    if (later.row.kind == StoreRow::Kind::kString) fresh.row.texts = {"0"};
+    letters.push_back({server.stores.next_number(), OutboxStep::Kind::kStructural, fresh});
+  }
+  repeat_in(letters.back().change, later);
+}
+
+// Changes the letters so that, after `change`, they leave the row as if they had gone first.
+void put_after(Server& server, const Store& store, Letters& letters, const RowChange& change) {
+  const auto ends_row = [](const RowChange& each) {
+    return each.kind != RowChange::Kind::kPut || each.scope == Scope::kReplace;
+  };
+  const RowChange later = with_named_parts(change);
+  if (ends_row(later)) {
+    letters.clear();
+  } else if (std::ranges::any_of(letters, ends_row, &DisplacedSteps::Step::change)) {
+    repeat_after(server, store, letters, later);
+  } else {
+    yield_parts(letters, later);
+  }
+}
+
+void restore_steps(Server& server, const Key& key, const DisplacedSteps& displaced,
+                   Effects* effects) {
+  Outbox& outbox = server.shards.of(key.position).outbox;
+  outbox.expect_entry();
+  uint64_t previous = 0;
+  for (const DisplacedSteps::Step& letter : displaced.steps) {
+    const bool is_free = letter.order > previous && outbox.find_step(letter.order) == nullptr;
+    const uint64_t order = is_free ? letter.order : server.stores.next_number();
+    RowChange sum = with_number(letter.change, order);
+    OutboxStep step = {order, order, order, std::make_shared<const RowChange>(sum), letter.kind};
+    step.is_in_doubt = true;
+    if (previous != 0) sum.follow(*outbox.find(key.bytes)->change);
+    sum.bases.clear();
+    auto all = previous != 0 ? std::make_shared<const RowChange>(std::move(sum)) : step.change;
+    put_outbox_entry(server, key, order, std::move(all), false, effects);
+    put_outbox_step(server, key, std::exchange(previous, order), std::move(step), effects);
+  }
+  set_outbox_entry_aside(server, key, displaced.reason, effects);
 }
 
 }  // namespace
 
-std::shared_ptr<const DisplacedWrite> displaced_by(const OutboxEntry& entry,
-                                                   const RowChange& change, bool edits) {
-  const bool is_outdated = entry.is_outdated() && entry.change != nullptr;
-  if (!is_outdated && entry.displaced == nullptr) return nullptr;
-  std::optional<RowChange> rest =
-      rest_of(is_outdated ? sum_of_writes(entry) : entry.displaced->change, change, edits);
-  if (!rest) return nullptr;
-  return std::make_shared<const DisplacedWrite>(
-      DisplacedWrite{std::move(*rest), is_outdated ? entry.set_aside : entry.displaced->reason});
+std::shared_ptr<const DisplacedSteps> displace_steps(const OutboxEntry& entry) {
+  Letters letters = entry.displaced != nullptr ? entry.displaced->steps : Letters();
+  if (entry.has_steps()) {
+    for (const OutboxStep& step : entry.steps)
+      letters.push_back({step.order, step.kind, with_named_parts(*step.change)});
+  } else if (entry.change != nullptr) {
+    const bool deletes = entry.change->kind == RowChange::Kind::kDelete;
+    letters.push_back({entry.number,
+                       deletes ? OutboxStep::Kind::kDelete : OutboxStep::Kind::kUnordered,
+                       with_named_parts(*entry.change)});
+  }
+  if (letters.empty()) return nullptr;
+  return std::make_shared<const DisplacedSteps>(
+      DisplacedSteps{std::move(letters), entry.set_aside});
 }
 
-void finish_outbox_entry(Server& server, const Key& key, Effects* effects) {
-  const std::shared_ptr<const DisplacedWrite> displaced = displaced_write_of(server, key);
-  if (displaced == nullptr) return remove_outbox_entry(server, key, effects);
-  // A crash between these records would lose the write, or send it.
-  if (effects != nullptr) effects->begin_transaction();
+void note_overtaking(Server& server, const Store& store, const Key& key, const RowChange& stored,
+                     Effects* effects) {
+  DisplacedSteps rest = *entry_of_key(server, key).displaced;
+  put_after(server, store, rest.steps, stored);
+  set_displaced_steps(
+      server, key,
+      rest.steps.empty() ? nullptr : std::make_shared<const DisplacedSteps>(std::move(rest)),
+      effects);
+}
+
+bool finish_outbox_entry(Server& server, const Key& key, Effects* effects) {
+  const std::shared_ptr<const DisplacedSteps> displaced = entry_of_key(server, key).displaced;
+  // A crash between the records would lose the displaced steps, or send them.
+  const JoinedRecords joined(displaced != nullptr ? effects : nullptr);
   remove_outbox_entry(server, key, effects);
-  auto [change, number] = renumbered(server, key, displaced->change);
-  OutboxStep step = {number, number, number, std::make_shared<const RowChange>(std::move(change))};
-  step.kind = step.is_delete() ? OutboxStep::Kind::kDelete : OutboxStep::Kind::kStructural;
-  put_outbox_entry(server, key, number, step.change, false, effects);
-  put_outbox_step(server, key, 0, std::move(step), effects);
-  set_outbox_entry_aside(server, key, displaced->reason, effects);
-  if (effects != nullptr) effects->end_transaction();
+  if (displaced != nullptr) restore_steps(server, key, *displaced, effects);
+  return displaced != nullptr;
 }
 
-void retry_displaced_write(Server& server, Store& store, const Key& key, Effects* effects) {
-  auto [change, number] = renumbered(server, key, displaced_write_of(server, key)->change);
-  set_displaced_write(server, key, nullptr, effects);
-  add_outbox_change(server, store, key, std::move(change), {.number = number, .request = number},
-                    effects);
+// The steps lose their old places. They are held, so no delete that was behind them destroys their
+// row (O15).
+void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects) {
+  const OutboxEntry& entry = entry_of_key(server, key);
+  Letters letters = entry.displaced->steps;
+  for (const OutboxStep& step : entry.steps)
+    if (!letters.empty()) put_after(server, store, letters, *step.change);
+  set_displaced_steps(server, key, nullptr, effects);
+  for (const DisplacedSteps::Step& letter : letters) {
+    const uint64_t number = server.stores.next_number();
+    add_outbox_change(server, store, key, with_number(letter.change, number),
+                      {.number = number, .is_in_doubt = true, .is_held = true, .request = number},
+                      effects);
+  }
 }
 
 }  // namespace cobnut

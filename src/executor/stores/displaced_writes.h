@@ -1,7 +1,7 @@
-// Keeps an outdated write when a client writes its key again (rule O29 of src/store/README.md).
+// Keeps outdated writes when a client writes their key again (rule O29 of src/store/README.md).
 // Clients do not see an outdated entry, so their change builds on the row, and takes the entry's
-// place. What it does not overwrite is *displaced*: it waits beside the entry, and becomes the
-// entry again when the store has answered.
+// place. The outdated steps are *displaced*: they wait beside the entry, and become the entry again
+// when it has no other step left.
 //
 // All functions REQUIRE that the key's shard is held, and that the key has an outbox entry.
 #pragma once
@@ -13,15 +13,19 @@
 
 namespace cobnut {
 
-// Returns what `change` leaves of the entry's outdated writes, or nullptr. If it `edits` the values
-// of its fields, as an increment does, it overwrites none of them.
-std::shared_ptr<const DisplacedWrite> displaced_by(const OutboxEntry& entry,
-                                                   const RowChange& change, bool edits);
+// Returns all outdated steps of an entry that is outdated.
+std::shared_ptr<const DisplacedSteps> displace_steps(const OutboxEntry& entry);
 
-// Removes an entry that the store has answered. Its displaced write becomes the entry.
-void finish_outbox_entry(Server& server, const Key& key, Effects* effects);
+// The store has taken a later change, so the displaced steps lose what that has overwritten. Call
+// it in one transaction with the removal of that change.
+void note_overtaking(Server& server, const Store& store, const Key& key, const RowChange& stored,
+                     Effects* effects);
 
-// Makes the displaced write the last change of the entry, which must not be set aside.
-void retry_displaced_write(Server& server, Store& store, const Key& key, Effects* effects);
+// Removes an entry that the store has answered. Returns true if its displaced steps have become the
+// entry, at their old places in the order.
+bool finish_outbox_entry(Server& server, const Key& key, Effects* effects);
+
+// Adds the displaced steps behind the pending ones of the entry, which must not be set aside.
+void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects);
 
 }  // namespace cobnut

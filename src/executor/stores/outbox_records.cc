@@ -33,7 +33,7 @@ constexpr Bytes kStepNames[] = {"plain", "structural", "delete", "unordered"};  
 constexpr Bytes kBasisNames[] = {"null", "value", "null-sum", "sum", "nothing"};
 constexpr size_t kHasOld = 1, kIsSum = 2, kNoBasis = 4;  // indexes of these
 constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepScopeAt = 8;
-constexpr size_t kReasonAt = 5, kCountAt = 6, kDisplacedRowAt = 7;
+constexpr size_t kReasonAt = 5, kDisplacedOrderAt = 6, kDisplacedKindAt = 7, kCountAt = 8;
 constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
 constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
 
@@ -112,15 +112,20 @@ void with_step_args(Bytes key, uint64_t previous, const OutboxStep& step, F writ
 template <typename F>
 void with_displaced_args(Bytes key, const OutboxEntry& entry, F write) {
   const std::string number = std::to_string(entry.number);
-  std::vector<Bytes> argv = {kOutboxCommand, key, "DONE", kDisplacedMark, number};
-  if (entry.displaced == nullptr) return write(argv);
-  const RowChange& change = entry.displaced->change;
-  const std::string count = std::to_string(kRowHeadWords + change.row.texts.size());
-  const std::string expiry = to_text(change.row.expiry_ms);
-  argv.insert(argv.end(), {entry.displaced->reason, count});
-  add_row_args(argv, change, expiry);
-  add_parts_args(argv, change);
-  write(argv);
+  const Bytes head[] = {kOutboxCommand, key, "DONE", kDisplacedMark, number};
+  write(head);
+  if (entry.displaced == nullptr) return;
+  for (const auto& [order, kind, change] : entry.displaced->steps) {
+    const std::string numbers[] = {std::to_string(order),
+                                   std::to_string(kRowHeadWords + change.row.texts.size()),
+                                   to_text(change.row.expiry_ms)};
+    std::vector<Bytes> argv(std::begin(head), std::end(head));
+    argv.insert(argv.end(), {entry.displaced->reason, numbers[0],
+                             kStepNames[static_cast<size_t>(kind)], numbers[1]});
+    add_row_args(argv, change, numbers[2]);
+    add_parts_args(argv, change);
+    write(argv);
+  }
 }
 
 template <typename F>
@@ -229,29 +234,40 @@ std::optional<RowChange> change_of_parts(std::span<const Bytes> words, const Row
   return change;
 }
 
-// nullptr: the arguments are malformed.
-std::shared_ptr<const DisplacedWrite> displaced_write_in(std::span<const Bytes> argv,
-                                                         uint64_t number) {
-  if (argv.size() < kDisplacedRowAt || std::ranges::count(outdated::kAll, argv[kReasonAt]) == 0)
-    return nullptr;
-  const std::span<const Bytes> words = argv.subspan(kDisplacedRowAt);
+// Nothing: the arguments are malformed.
+std::optional<DisplacedSteps::Step> displaced_step_in(std::span<const Bytes> argv) {
+  if (argv.size() <= kCountAt || std::ranges::count(outdated::kAll, argv[kReasonAt]) == 0)
+    return std::nullopt;
+  const uint64_t order = parse_uint(argv[kDisplacedOrderAt]).value_or(0);
+  const size_t kind = index_in(kStepNames, argv[kDisplacedKindAt]);
   const uint64_t count = parse_uint(argv[kCountAt]).value_or(UINT64_MAX);
-  const auto row = count <= words.size() ? change_in(words.first(count), number) : nullptr;
-  auto change = row ? change_of_parts(words.subspan(count), *row, number) : std::nullopt;
-  if (!change || change->scope == RowChange::Scope::kWhole) return nullptr;
-  return std::make_shared<const DisplacedWrite>(
-      DisplacedWrite{std::move(*change), std::string(argv[kReasonAt])});
+  const std::span<const Bytes> words = argv.subspan(kCountAt + 1);
+  if (order == 0 || order > INT64_MAX || kind == std::size(kStepNames) || count > words.size())
+    return std::nullopt;
+  const std::shared_ptr<const RowChange> row = change_in(words.first(count), order);
+  auto change = row != nullptr ? change_of_parts(words.subspan(count), *row, order) : std::nullopt;
+  if (!change || change->scope == RowChange::Scope::kWhole) return std::nullopt;
+  return DisplacedSteps::Step{order, static_cast<OutboxStep::Kind>(kind), std::move(*change)};
 }
 
 bool apply_displaced(Server& server, std::span<const Bytes> argv, Effects* effects) {
   const auto number = argv.size() >= kReasonAt ? parse_uint(argv[kPartsNumberAt]) : std::nullopt;
-  if (!number) return false;
-  auto displaced = displaced_write_in(argv, *number);
-  if (displaced == nullptr && argv.size() > kReasonAt) return false;
+  std::optional<DisplacedSteps::Step> step = displaced_step_in(argv);
+  if (!number || (!step && argv.size() > kReasonAt)) return false;
   const Key key(argv[1]);
-  const OutboxEntry* const entry = server.shards.of(key.position).outbox.find(key.bytes);
-  if (entry != nullptr && entry->number == *number)
-    set_displaced_write(server, key, std::move(displaced), effects);
+  Outbox& outbox = server.shards.of(key.position).outbox;
+  const OutboxEntry* const entry = outbox.find(key.bytes);
+  if (entry == nullptr || entry->number != *number) return true;
+  std::shared_ptr<DisplacedSteps> displaced;
+  if (step) {
+    server.stores.note_number(step->order);
+    displaced =
+        std::make_shared<DisplacedSteps>(entry->displaced ? *entry->displaced : DisplacedSteps());
+    displaced->steps.push_back(std::move(*step));
+    displaced->reason = argv[kReasonAt];
+  }
+  outbox.edit(key, [&](OutboxEntry& own) { own.displaced = std::move(displaced); });
+  if (effects != nullptr) effects->write_outbox(argv);
   return true;
 }
 
@@ -366,8 +382,9 @@ void record_outbox_entry(Server& server, const Key& key, Effects* effects) {
                   std::ref(write));
 }
 
-void set_displaced_write(Server& server, const Key& key,
-                         std::shared_ptr<const DisplacedWrite> displaced, Effects* effects) {
+void set_displaced_steps(Server& server, const Key& key,
+                         std::shared_ptr<const DisplacedSteps> displaced, Effects* effects) {
+  const JoinedRecords joined(effects);
   Shard& shard = server.shards.of(key.position);
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
     entry.displaced = std::move(displaced);

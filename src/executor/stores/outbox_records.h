@@ -9,8 +9,7 @@
 //   OUTBOX key DONE 9223372036854775806 number
 //   OUTBOX key DONE 9223372036854775805 number order previous kind scope expiry inserts part...
 //   OUTBOX key DONE 9223372036854775804 order
-//   OUTBOX key DONE 9223372036854775803 number [reason count kind expiry keeps text...
-//                                               scope expiry inserts part...]
+//   OUTBOX key DONE 9223372036854775803 number [reason order kind count row... parts...]
 //
 // No entry has one of these large numbers, so a version that does not know a form skips it. The
 // first three follow a PUT, which has the sum of all unsent changes.
@@ -22,8 +21,9 @@
 //           field, what it has built on (nothing, null, value, null-sum or sum), and the old value.
 //           Without it, as up to 0.5.0, the entry is one step whose order is unknown.
 //   ...804  says that the store has the steps up to this order.
-//   ...803  is the entry's displaced write (O29), or says that it has none. `count` words describe
-//           the row as in a PUT, and the rest names the parts as in a step.
+//   ...803  adds a displaced step to the entry (O29), or without a reason removes them all. The
+//           `count` words of its row are those of a PUT from its kind on. Its parts are the words
+//           of a step from its scope on.
 //
 // All functions REQUIRE that the shard of the key is held. `effects` is nullptr if changes are not
 // being recorded.
@@ -39,6 +39,22 @@ namespace cobnut {
 
 constexpr Bytes kOutboxCommand = "OUTBOX";
 
+// While it exists, records are joined, so that a log or a replica has all of them or none.
+class JoinedRecords {
+ public:
+  explicit JoinedRecords(Effects* effects) : effects_(effects) {
+    if (effects_ != nullptr) effects_->begin_transaction();
+  }
+  ~JoinedRecords() {
+    if (effects_ != nullptr) effects_->end_transaction();
+  }
+  JoinedRecords(const JoinedRecords&) = delete;
+  JoinedRecords& operator=(const JoinedRecords&) = delete;
+
+ private:
+  Effects* const effects_;
+};
+
 // Creates or replaces the key's outbox entry.
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
                       std::shared_ptr<const RowChange> change, bool is_through, Effects* effects);
@@ -52,8 +68,8 @@ void remove_outbox_steps(Server& server, const Key& key, uint64_t order, Effects
 void record_outbox_entry(Server& server, const Key& key, Effects* effects);
 // The next three functions REQUIRE that the key has an outbox entry, and that `key` does not point
 // into that entry.
-void set_displaced_write(Server& server, const Key& key,
-                         std::shared_ptr<const DisplacedWrite> displaced, Effects* effects);
+void set_displaced_steps(Server& server, const Key& key,
+                         std::shared_ptr<const DisplacedSteps> displaced, Effects* effects);
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);
 void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
 // At startup, sets aside the outbox entries that have no store (O9). If `is_old_file` says that

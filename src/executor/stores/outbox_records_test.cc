@@ -180,36 +180,41 @@ TEST_CASE_FIXTURE(OutboxNode, "O9: a start sets aside what has no store, or come
   CHECK(log.find("storeless")->set_aside == outdated::kNoStore);
 }
 
-TEST_CASE_FIXTURE(OutboxNode, "O29: a copy has the displaced write, and damage to it is found") {
+TEST_CASE_FIXTURE(OutboxNode, "O29: a copy has the displaced steps, and damage to them is found") {
   const RowChange change = {.row = {StoreRow::Kind::kHash, {"x", "1", "y", "2"}},
                             .scope = RowChange::Scope::kPatch,
                             .fields = {{"x", 3}},
                             .bases = {{"x", "0", true}}};
   put("m:a", 7, new_string());
-  set_displaced_write(server, Key("m:a"),
-                      std::make_shared<const DisplacedWrite>(
-                          DisplacedWrite{change, std::string(outdated::kPromoted)}),
+  const DisplacedSteps displaced = {
+      {{2, OutboxStep::Kind::kPlain, change}, {5, OutboxStep::Kind::kStructural, change}},
+      std::string(outdated::kPromoted)};
+  set_displaced_steps(server, Key("m:a"), std::make_shared<const DisplacedSteps>(displaced),
                       nullptr);
   OutboxNode other;
-  const std::shared_ptr<const DisplacedWrite> copy = copy_to(other, "m:a").displaced;
+  copy_to(other, "m:a");
+  const std::shared_ptr<const DisplacedSteps> copy = copy_to(other, "m:a").displaced;
   REQUIRE(copy != nullptr);
+  REQUIRE(copy->steps.size() == 2);
   CHECK(copy->reason == outdated::kPromoted);
-  CHECK(copy->change.row.texts == change.row.texts);
-  CHECK(copy->change.basis_of("x")->old == "0");
+  CHECK(copy->steps[1].order == 5);
+  CHECK(copy->steps[1].kind == OutboxStep::Kind::kStructural);
+  CHECK(copy->steps[1].change.row.texts == change.row.texts);
+  CHECK(copy->steps[1].change.basis_of("x")->old == "0");
 
   const std::vector<Bytes> head = {"m:a", "DONE", "9223372036854775803", "7"};
   std::vector<Bytes> whole = head;
-  whole.insert(whole.end(), {outdated::kPromoted, "5", "hash", "-1", "0", "x", "1", "patch", "0",
-                             "1", "x", "sum", "0"});
+  whole.insert(whole.end(), {outdated::kPromoted, "3", "plain", "5", "hash", "-1", "0", "x", "1",
+                             "patch", "0", "1", "x", "sum", "0"});
   CHECK(apply(whole));
   std::mt19937 random(29);
   for (int i = 0; i < 2000; i++) {
     constexpr Bytes kWords[] = {"", "0", "3", "99", "-1", "string", "delete", "whole", "nothing"};
-    std::vector<Bytes> damaged(whole.begin(), whole.end() - random() % 2 * (random() % 14));
+    std::vector<Bytes> damaged(whole.begin(), whole.end() - random() % 2 * (random() % 16));
     damaged[3 + random() % (damaged.size() - 3)] = kWords[random() % std::size(kWords)];
     if (apply(damaged)) REQUIRE(copy_to(other, "m:a").number == 7);
+    CHECK(apply(head));
   }
-  CHECK(apply(head));
   CHECK(find("m:a")->displaced == nullptr);
 }
 

@@ -82,7 +82,7 @@ StepPlace place_of(Store& store, const OutboxUsage& load, const OutboxEntry& ent
   const bool is_sql = store.source.is_sql();
   if (last.is_under_way) return StepPlace::kOwn;
   if (last.is_refused || !entry.set_aside.empty()) return StepPlace::kOfChange;
-  if (last.is_in_doubt && is_sql) return StepPlace::kOwn;
+  if ((last.is_in_doubt || step.is_in_doubt) && is_sql) return StepPlace::kOwn;
   const bool is_through = store.source.write == StoreWrite::kThrough;
   if (is_through && last.request != step.request) {
     const bool merges = is_sql ? last.is_lone_set && step.is_lone_set : !last.is_delete();
@@ -102,7 +102,7 @@ StepPlace place_of(Store& store, const OutboxUsage& load, const OutboxEntry& ent
 void merge_steps(OutboxStep& step, const OutboxStep& last, StepPlace place) {
   step.id = last.id;
   step.since_ms = last.since_ms;
-  step.is_in_doubt = last.is_in_doubt;
+  step.is_in_doubt |= last.is_in_doubt;
   step.is_held |= last.is_held;
   step.builds |= last.builds;
   step.is_lone_set &= last.is_lone_set;
@@ -130,9 +130,9 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   Shard& shard = server.shards.of(key.position);
   const bool is_through = store.source.write == StoreWrite::kThrough;
   const OutboxEntry* entry = shard.outbox.find(key.bytes);
-  step.is_held = entry != nullptr && !entry->set_aside.empty();  // O15, also if that is outdated
-  auto displaced = entry != nullptr ? displaced_by(*entry, change, step.edits) : nullptr;
-  const bool displaces = entry != nullptr && displaced != entry->displaced;
+  // O15, also if the entry is outdated.
+  step.is_held |= entry != nullptr && (!entry->set_aside.empty() || entry->displaced != nullptr);
+  auto displaced = step.is_held && entry->is_outdated() ? displace_steps(*entry) : nullptr;
   if (shard.outbox.unsent(key.bytes) == nullptr || entry->answer == OutboxEntry::Answer::kStored)
     entry = nullptr;
   // An entry that was made in the other mode, or without steps, is taken along as a whole.
@@ -169,7 +169,7 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   put_outbox_entry(server, key, step.number, sum != nullptr ? sum : step.change, is_through,
                    effects);
   put_outbox_step(server, key, previous, std::move(step), effects);
-  if (displaces) set_displaced_write(server, key, std::move(displaced), effects);
+  if (displaced != nullptr) set_displaced_steps(server, key, std::move(displaced), effects);
 }
 
 }  // namespace cobnut

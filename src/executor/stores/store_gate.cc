@@ -160,8 +160,10 @@ void StoreGate::look_at(const KeyAccess& access) {
     if (!store->source.inserts) needed_rows_.add(access);
   }
   if (store->source.write == StoreWrite::kThrough && !is_replica) {
-    const bool is_shown =
-        access.needs_old() && server_.shards.of(key.position).outbox.unsent(key.bytes) != nullptr;
+    // A dead letter of a write-behind was acknowledged, and may get no answer for long.
+    const OutboxEntry* const entry = server_.shards.of(key.position).outbox.find(key.bytes);
+    const bool is_shown = access.needs_old() && entry != nullptr && entry->change != nullptr &&
+                          entry->set_aside.empty();
     if (is_shown) unstored_keys_.push_back(key);
     refuse(turns_.add(*store, access));
     must_defer_ |= (is_shown || access.writes()) && wait_ == nullptr && !is_inner_;

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "command_api/command.h"
+#include "command_api/request.h"
 #include "executor/batch/ready_sessions.h"
 #include "executor/waits/doorbell.h"
 #include "server_state/backup_state.h"
@@ -87,6 +88,11 @@ inline bool reply_reveals_keys(const CommandSpec& spec, const BackupState& backu
   const bool operates = (spec.flags & (kAdmin | kWrite | kSystem)) == kAdmin;
   const bool counts = spec.route == Route::kAll && (spec.flags & kReadonly) && (spec.flags & kFast);
   return !operates && (!counts || backups.gates_replies.load());
+}
+// An admin command waits too if it has changed data, as MAP.STORE DROP does.
+inline bool reply_awaits_changes(const Request& request, const BackupState& backups) {
+  return reply_reveals_keys(*request.spec, backups) ||
+         (flags_of(*request.spec, request.args.argv()) & kMayReplicate) != 0;
 }
 
 // Returns true if the command may have written. A write that changed nothing counts too, because it
