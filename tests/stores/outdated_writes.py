@@ -12,6 +12,7 @@ from tests.harness.resp import is_error
 from .shop import Shop, order, run_script
 
 PRODUCTS = "SELECT stock, price FROM p WHERE id < 3 ORDER BY id"
+FAR_MS = 4_000_000_000_000
 
 
 def await_answers(shop: Shop, node: StoreNode) -> None:
@@ -87,6 +88,20 @@ def test_dead_letter_keeps_its_place(fixture: StoreFixture, table: AnyTable) -> 
     shop.delay(node, "1ms")
     await_rows(table, "SELECT id FROM o", "2")
     assert table.sql("SELECT o, qty FROM l ORDER BY id") == ["2|5", "2|6"]
+
+
+@with_each("sqlite")
+def test_dead_letter_keeps_ttl(fixture: StoreFixture, table: AnyTable) -> None:
+    """an outdated insert keeps its TTL if a later write makes the row, unless that sets the whole value"""
+    run_script(table, "CREATE TABLE t (id integer PRIMARY KEY, value text, ends integer)")
+    shop = Shop(fixture, table)
+    shop.maps["t:*"] = shop.maps["p:*"].replace("table p", "table t columns id,value,ends")
+    node = promote_after(shop, f"SET t:1 5 PXAT {FAR_MS}; SET t:2 5 PXAT {FAR_MS}")
+    run(fixture.connect(node), lines("INCR t:1; SET t:2 7"))
+    await_answers(shop, node)
+    assert node.ask("MAP.STORE", "t:*", "RETRY") == 1
+    shop.await_sent(node)
+    assert table.sql("SELECT value, ends IS NULL FROM t ORDER BY id") == ["6|0", "7|1"]
 
 
 @with_each("sqlite")

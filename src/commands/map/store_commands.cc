@@ -9,9 +9,9 @@
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
 #include "executor/deferred/deferred_reply.h"
-#include "executor/stores/displaced_writes.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
+#include "executor/stores/outbox_steps.h"
 #include "server_state/server.h"
 
 namespace cobnut {

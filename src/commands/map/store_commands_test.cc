@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "cluster/runtime/replica_set_data.h"
+#include "commands/testing/stored_map.h"
 #include "commands/testing/test_server.h"
-#include "executor/stores/displaced_writes.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/testing/test_stores.h"
@@ -18,63 +18,6 @@
 
 namespace cobnut::testing {
 namespace {
-
-constexpr char kWaitsForStore[] = "";  // a request that waits has no reply
-
-struct StoredMap {
-  explicit StoredMap(StoreWrite write = StoreWrite::kBehind, const char* columns = kStringColumns,
-                     bool inserts = true)
-      : store(add_store(server, write, columns, false, inserts)) {
-    store.progress.taken_over.store(0);
-  }
-
-  std::string run(const std::string& line) { return node.run(line); }
-  Outbox& outbox_of(Bytes key) { return server.shards.of(key_position(key)).outbox; }
-  const OutboxEntry& entry(Bytes key) {
-    REQUIRE(outbox_of(key).find(key) != nullptr);
-    return *outbox_of(key).find(key);
-  }
-  // The names of the fields that the store is to write.
-  std::string changed_fields(Bytes key) {
-    std::string names;
-    for (const auto& field : entry(key).change->fields) names += field.first;
-    return names;
-  }
-  static void answer(Fetch& fetch, StoreRow row) {
-    fetch.row = std::move(row);
-    fetch.fresh_until_ms = INT64_MAX;
-    fetch.fire();
-  }
-  // Runs a request that misses, answers its load, and runs it again.
-  std::string run_with_row(const std::string& line, StoreRow row) {
-    store.asked.clear();
-    REQUIRE(run(line) == kWaitsForStore);
-    REQUIRE(store.asked.size() == 1);
-    answer(*store.asked[0], std::move(row));
-    return run(line);
-  }
-  void note_stored(Bytes key) {
-    for (const OutboxStep& step : entry(key).steps)
-      if (entry(key).displaced) note_overtaking(server, store, Key(key), *step.change, nullptr);
-    outbox_of(key).edit(Key(key),
-                        [](OutboxEntry& own) { own.answer = OutboxEntry::Answer::kStored; });
-    finish_outbox_entry(server, Key(key), nullptr);
-  }
-  // The key's entry becomes outdated, and the next read finds this row.
-  void outdate(const std::string& key, StoreRow row) {
-    set_outbox_entry_aside(server, Key(key), outdated::kReplaced, nullptr);
-    run("map.evict " + key);
-    run_with_row("type " + key, std::move(row));
-  }
-
-  TestServer node;
-  Server& server = node.server;
-  FakeStore& store;
-};
-
-struct StoredHashes : StoredMap {
-  StoredHashes() : StoredMap(StoreWrite::kBehind, kHashColumns) {}
-};
 
 struct WithDefaults : StoredHashes {
   WithDefaults() {
@@ -217,96 +160,6 @@ TEST_CASE_FIXTURE(StoredHashes, "O8: an entry names only the parts that clients 
   CHECK(entry("m:a").change->scope == Scope::kReplace);
   CHECK(run_with_row("hset m:b z 4", {}) == ":1");
   CHECK(entry("m:b").change->scope == Scope::kCreate);
-}
-
-TEST_CASE_FIXTURE(StoredHashes, "O9: an outdated entry is not served, until the operator says so") {
-  run_with_row("hset m:a x old", {});
-  set_outbox_entry_aside(server, Key("m:a"), outdated::kReplaced, nullptr);
-  run("map.evict m:a");
-  CHECK(run_with_row("hget m:a x", {StoreRow::Kind::kHash, {"x", "newer"}}) == "\"newer\"");
-  SUBCASE("a later write takes over none of its parts") {
-    run("hset m:a y 1");
-    CHECK(changed_fields("m:a") == "y");
-    CHECK(entry("m:a").set_aside.empty());
-  }
-  SUBCASE("MAP.STORE RETRY lets it stand for the row again") {
-    CHECK(run("map.store m:* retry") == ":1");
-    CHECK(run("hget m:a x") == "\"old\"");
-  }
-}
-
-TEST_CASE_FIXTURE(StoredHashes, "O29: later writes leave the other parts of an outdated entry") {
-  const StoreRow row{StoreRow::Kind::kHash, {"x", "10", "y", "20", "z", "30"}};
-  struct Case {
-    std::vector<std::string> outdated, later;
-    std::string values;  // after RETRY, or empty if nothing is left to retry
-  };
-  const Case cases[] = {
-      {{"hset m:a x 1 y 2"}, {"hset m:a y 3", "hset m:a z 4"}, R"(["1", "3", "4"])"},
-      {{"hset m:a x 1 y 2"}, {"hset m:a y 3", "hdel m:a x"}, ""},
-      {{"hset m:a x 1"}, {"del m:a"}, ""},
-      {{"hdel m:a x"}, {"hset m:a y 3"}, R"([nil, "3", "30"])"},
-      {{"hincrby m:a x 1"}, {"hincrby m:a x 1", "hincrby m:a x 1"}, R"(["13", "20", "30"])"},
-      {{"hincrby m:a x 5"}, {"hset m:a x 7"}, ""},
-      {{"hset m:a x 100"}, {"hincrby m:a x 2"}, R"(["102", "20", "30"])"},
-      {{"hdel m:a x"}, {"hincrby m:a x 2"}, R"(["2", "20", "30"])"},
-      {{"del m:a"}, {"hset m:a y 3", "hincrby m:a z 4"}, R"([nil, "3", "4"])"},
-      {{"del m:a", "hset m:a x 1"}, {"hincrby m:a x 2"}, R"(["3", nil, nil])"}};
-  for (const Case& each : cases) {
-    for (const bool is_stored : {false, true}) {
-      INFO(each.outdated[0], ", then ", each.later[0], is_stored ? ", which is stored" : "");
-      run("map.store m:* drop m:a");
-      run("map.evict m:a");
-      run_with_row("hlen m:a", row);
-      for (const std::string& line : each.outdated) run(line);
-      outdate("m:a", row);
-      for (const std::string& line : each.later) {
-        run(line);
-        if (is_stored) note_stored("m:a");
-      }
-      const bool is_left = !each.values.empty();
-      const bool is_listed = is_left || !is_stored;
-      CHECK(server.stores.stats(store, server.maps.in_force().find("m:*")).set_aside == is_listed);
-      CHECK(run("map.store m:* retry") == (is_listed ? ":1" : ":0"));
-      if (is_left) CHECK(run("hmget m:a x y z") == each.values);
-      const OutboxEntry* const left = outbox_of("m:a").find("m:a");
-      CHECK((left != nullptr && left->steps.back().is_in_doubt) == is_left);
-      CHECK(run("map.store m:* retry") == ":0");
-    }
-  }
-}
-
-TEST_CASE_FIXTURE(StoredMap, "O29: a new string replaces an outdated one, but no increment does") {
-  const StoreRow row{StoreRow::Kind::kString, {"10"}};
-  run_with_row("incrby m:a 5", row);
-  SUBCASE("a new value") {
-    outdate("m:a", row);
-    run("set m:a 7");
-    note_stored("m:a");
-    CHECK(run("map.store m:* retry") == ":0");
-  }
-  SUBCASE("an increment moves the basis, so the row can still tell whether it has the old one") {
-    outdate("m:a", {StoreRow::Kind::kString, {"15"}});
-    run("incr m:a");
-    note_stored("m:a");
-    CHECK(entry("m:a").change->basis_of("")->old == "11");
-    CHECK(*entry("m:a").change->row.value_of("") == "16");
-  }
-  SUBCASE("after a delete, it counts from 0") {
-    run("del m:a");
-    outdate("m:a", row);
-    run("incr m:a");
-    note_stored("m:a");
-    CHECK(run("map.store m:* retry") == ":1");
-    CHECK(run("get m:a") == "\"1\"");
-  }
-  SUBCASE("DROP spares the pending write") {
-    outdate("m:a", row);
-    run("incr m:a");
-    CHECK(run("map.store m:* drop m:a") == ":1");
-    CHECK(entry("m:a").displaced == nullptr);
-    CHECK(run("get m:a") == "\"11\"");
-  }
 }
 
 TEST_CASE_FIXTURE(StoredHashes, "F10: a load gets the fields that were pending when it began") {

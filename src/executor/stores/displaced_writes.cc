@@ -8,7 +8,6 @@
 
 #include "base/decimal.h"
 #include "executor/stores/outbox_records.h"
-#include "executor/stores/outbox_steps.h"
 
 namespace cobnut {
 namespace {
@@ -38,6 +37,10 @@ RowChange with_number(RowChange change, uint64_t number) {
   for (uint64_t* const part : {&change.expiry_number, &change.insert_number})
     if (*part != 0) *part = number;
   return change;
+}
+
+bool overwrites_value(const RowChange& change) {
+  return change.has_whole_value() && change.bases.empty();
 }
 
 // Returns what the change adds to the field, or nothing if it is no increment of it.
@@ -79,7 +82,8 @@ void yield_parts(Letters& letters, const RowChange& later) {
   for (DisplacedSteps::Step& letter : letters) {
     RowChange& old = letter.change;
     for (const auto& field : later.fields) yield_field(old, later, field.first);
-    if (later.changes_expiry()) old.expiry_number = 0;
+    const bool both_lack_ttl = later.scope == Scope::kCreate && old.row.expiry_ms == kNoExpiry;
+    if (later.changes_expiry() || both_lack_ttl) old.expiry_number = 0;
     old.scope = Scope::kPatch;  // The row exists now.
     row = old.row = old.laid_over(row);
   }
@@ -109,7 +113,7 @@ void repeat_in(RowChange& last, RowChange later) {
 void repeat_after(Server& server, const Store& store, Letters& letters, const RowChange& later) {
   const bool is_deleted = letters.back().change.kind != RowChange::Kind::kPut;
   if (is_deleted && later.scope == Scope::kCreate) return letters.clear();  // It was gone already.
-  if (later.has_whole_value() && later.bases.empty()) return letters.clear();
+  if (overwrites_value(later)) return letters.clear();
   if (is_deleted && (later.fields.empty() || !store.source.inserts)) return;
   if (is_deleted) {
     RowChange fresh = {.row = {later.row.kind}, .scope = Scope::kCreate, .expiry_number = 1};
@@ -124,7 +128,11 @@ void put_after(Server& server, const Store& store, Letters& letters, const RowCh
   const auto ends_row = [](const RowChange& each) {
     return each.kind != RowChange::Kind::kPut || each.scope == Scope::kReplace;
   };
-  const RowChange later = with_named_parts(change);
+  if (letters.empty()) return;
+  RowChange later = with_named_parts(change);
+  // A new key has no TTL, but that is no decision of its client.
+  if (later.scope == Scope::kCreate && later.row.expiry_ms == kNoExpiry && !overwrites_value(later))
+    later.expiry_number = 0;
   if (ends_row(later)) {
     letters.clear();
   } else if (std::ranges::any_of(letters, ends_row, &DisplacedSteps::Step::change)) {
@@ -145,6 +153,7 @@ void restore_steps(Server& server, const Key& key, const DisplacedSteps& displac
     RowChange sum = with_number(letter.change, order);
     OutboxStep step = {order, order, order, std::make_shared<const RowChange>(sum), letter.kind};
     step.is_in_doubt = true;
+    step.is_held = !is_free;  // No delete that was behind its old place may destroy its row (O15).
     if (previous != 0) sum.follow(*outbox.find(key.bytes)->change);
     sum.bases.clear();
     auto all = previous != 0 ? std::make_shared<const RowChange>(std::move(sum)) : step.change;
@@ -156,8 +165,11 @@ void restore_steps(Server& server, const Key& key, const DisplacedSteps& displac
 
 }  // namespace
 
-std::shared_ptr<const DisplacedSteps> displace_steps(const OutboxEntry& entry) {
-  Letters letters = entry.displaced != nullptr ? entry.displaced->steps : Letters();
+// The entry may have displaced other steps before it became outdated itself. It has not built on
+// them, so they follow it as if it were stored.
+std::shared_ptr<const DisplacedSteps> displace_steps(Server& server, const Store& store,
+                                                     const OutboxEntry& entry) {
+  Letters letters;
   if (entry.has_steps()) {
     for (const OutboxStep& step : entry.steps)
       letters.push_back({step.order, step.kind, with_named_parts(*step.change)});
@@ -167,6 +179,9 @@ std::shared_ptr<const DisplacedSteps> displace_steps(const OutboxEntry& entry) {
                        deletes ? OutboxStep::Kind::kDelete : OutboxStep::Kind::kUnordered,
                        with_named_parts(*entry.change)});
   }
+  Letters older = entry.displaced != nullptr ? entry.displaced->steps : Letters();
+  for (const DisplacedSteps::Step& letter : letters) put_after(server, store, older, letter.change);
+  letters.insert(letters.end(), older.begin(), older.end());
   if (letters.empty()) return nullptr;
   return std::make_shared<const DisplacedSteps>(
       DisplacedSteps{std::move(letters), entry.set_aside});
@@ -191,20 +206,16 @@ bool finish_outbox_entry(Server& server, const Key& key, Effects* effects) {
   return displaced != nullptr;
 }
 
-// The steps lose their old places. They are held, so no delete that was behind them destroys their
-// row (O15).
-void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects) {
+Letters take_displaced_steps(Server& server, const Store& store, const Key& key, Effects* effects) {
   const OutboxEntry& entry = entry_of_key(server, key);
   Letters letters = entry.displaced->steps;
-  for (const OutboxStep& step : entry.steps)
-    if (!letters.empty()) put_after(server, store, letters, *step.change);
+  for (const OutboxStep& step : entry.steps) put_after(server, store, letters, *step.change);
   set_displaced_steps(server, key, nullptr, effects);
-  for (const DisplacedSteps::Step& letter : letters) {
-    const uint64_t number = server.stores.next_number();
-    add_outbox_change(server, store, key, with_number(letter.change, number),
-                      {.number = number, .is_in_doubt = true, .is_held = true, .request = number},
-                      effects);
+  for (DisplacedSteps::Step& letter : letters) {
+    letter.order = server.stores.next_number();
+    letter.change = with_number(std::move(letter.change), letter.order);
   }
+  return letters;
 }
 
 }  // namespace cobnut

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "command_api/changes/effects.h"
 #include "server_state/server.h"
@@ -14,7 +15,8 @@
 namespace cobnut {
 
 // Returns all outdated steps of an entry that is outdated.
-std::shared_ptr<const DisplacedSteps> displace_steps(const OutboxEntry& entry);
+std::shared_ptr<const DisplacedSteps> displace_steps(Server& server, const Store& store,
+                                                     const OutboxEntry& entry);
 
 // The store has taken a later change, so the displaced steps lose what that has overwritten. Call
 // it in one transaction with the removal of that change.
@@ -25,7 +27,9 @@ void note_overtaking(Server& server, const Store& store, const Key& key, const R
 // entry, at their old places in the order.
 bool finish_outbox_entry(Server& server, const Key& key, Effects* effects);
 
-// Adds the displaced steps behind the pending ones of the entry, which must not be set aside.
-void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects);
+// Removes the displaced steps, and returns them as they must follow the pending ones. They have new
+// orders.
+std::vector<DisplacedSteps::Step> take_displaced_steps(Server& server, const Store& store,
+                                                       const Key& key, Effects* effects);
 
 }  // namespace cobnut

@@ -132,7 +132,8 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   const OutboxEntry* entry = shard.outbox.find(key.bytes);
   // O15, also if the entry is outdated.
   step.is_held |= entry != nullptr && (!entry->set_aside.empty() || entry->displaced != nullptr);
-  auto displaced = step.is_held && entry->is_outdated() ? displace_steps(*entry) : nullptr;
+  auto displaced =
+      step.is_held && entry->is_outdated() ? displace_steps(server, store, *entry) : nullptr;
   if (shard.outbox.unsent(key.bytes) == nullptr || entry->answer == OutboxEntry::Answer::kStored)
     entry = nullptr;
   // An entry that was made in the other mode, or without steps, is taken along as a whole.
@@ -170,6 +171,15 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
                    effects);
   put_outbox_step(server, key, previous, std::move(step), effects);
   if (displaced != nullptr) set_displaced_steps(server, key, std::move(displaced), effects);
+}
+
+// The steps are held, so no delete that was behind their old places destroys their row (O15).
+void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects) {
+  for (auto& [order, kind, change] : take_displaced_steps(server, store, key, effects)) {
+    add_outbox_change(server, store, key, std::move(change),
+                      {.number = order, .is_in_doubt = true, .is_held = true, .request = order},
+                      effects);
+  }
 }
 
 }  // namespace cobnut

@@ -11,5 +11,8 @@ namespace cobnut {
 // REQUIRES: the key's shard is held.
 void add_outbox_change(Server& server, Store& store, const Key& key, RowChange change,
                        OutboxStep step, Effects* effects);
+// Adds the entry's displaced steps behind its pending ones (O29).
+// REQUIRES: the same, and the entry is not set aside.
+void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects);
 
 }  // namespace cobnut
