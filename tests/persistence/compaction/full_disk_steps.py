@@ -60,8 +60,8 @@ def test_steps_free_cold_values(fixture: LogFixture) -> None:
     numbers = itertools.cycle(range(jobs))
 
     def are_mostly_cold() -> bool:
-        """A command demotes its key only while the tier has a free write buffer."""
-        run_all(node, [("HLEN", f"job:{number}") for number in itertools.islice(numbers, 100)])
+        """A write demotes its key only while the tier has a free write buffer. This one changes and reads nothing."""
+        run_all(node, [("PERSIST", f"job:{number}") for number in itertools.islice(numbers, 100)])
         return int(node.info("tier")["tier_cold_keys"]) > jobs // 2
 
     until("most hashes are cold", are_mostly_cold)
