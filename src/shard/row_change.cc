@@ -85,7 +85,10 @@ void RowChange::follow(const RowChange& unsent) {
   });
   for (const Basis& earlier : unsent.bases) {
     const auto own = std::ranges::find(bases, earlier.field, &Basis::field);
-    if (own != bases.end()) *own = {earlier.field, earlier.old, earlier.is_sum && own->is_sum};
+    if (own != bases.end()) {
+      *own = {earlier.field, earlier.old, earlier.is_sum && own->is_sum,
+              earlier.edit == own->edit ? own->edit : Basis::Edit::kUnknown};
+    }
     if (!fields.contains(earlier.field)) bases.push_back(earlier);
   }
   if (scope == Scope::kPatch || unsent.scope == Scope::kReplace || unsent.scope == Scope::kWhole) {

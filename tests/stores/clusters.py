@@ -83,6 +83,14 @@ def test_migration_by_keys_away(fixture: StoreFixture) -> None:
     check_moved(fixture, store, source, target)
 
 
+def take_slot_by_force(fixture: StoreFixture, owner: StoreNode, other: StoreNode) -> None:
+    # Until the epoch is raised, a message of the other node may take the slot back.
+    until(f"{owner.name} has the slot", lambda: owner.ask("CLUSTER", "BUMPEPOCH") and
+          owner.ask("CLUSTER", "SETSLOT", SLOT, "NODE", owner.id) == b"OK" and
+          str(other.ask("MAP.EVICT", f"m:{TAG}")).startswith("MOVED"))
+    fixture.settle()
+
+
 @long
 def test_slot_taken_by_force(fixture: StoreFixture) -> None:
     """the entries of a slot that has left without a migration are set aside, also when it comes back"""
@@ -90,11 +98,7 @@ def test_slot_taken_by_force(fixture: StoreFixture) -> None:
     source, target = pair_with_entries(fixture, store)
     with store.away():
         for owner, other in ((target, source), (source, target)):
-            # Until the epoch is raised, a message of the other node may take the slot back.
-            until(f"{owner.name} has the slot", lambda: owner.ask("CLUSTER", "BUMPEPOCH") and
-                  owner.ask("CLUSTER", "SETSLOT", SLOT, "NODE", owner.id) == b"OK" and
-                  str(other.ask("MAP.EVICT", f"m:{TAG}")).startswith("MOVED"))
-            fixture.settle()
+            take_slot_by_force(fixture, owner, other)
             source.await_store(outbox_keys=12, set_aside=12)
     source.tune("write-delay 1ms")
     source.order("SET", f"m:{TAG}new", 1)

@@ -1,14 +1,23 @@
 """Writes that may be outdated wait for the operator, while clients go on writing their keys."""
 from __future__ import annotations
 
+import random
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import cast
+
 from tests.harness import HOST, until
+from tests.harness.compactions import DEBUG, Compactor
 from tests.harness.fixtures.databases import AnyTable
-from tests.harness.fixtures.stores import BEHIND, THROUGH, StoreFixture, StoreNode, follow, with_each
+from tests.harness.fixtures.stores import BEHIND, MAP, THROUGH, StoreFixture, StoreNode, follow, map_of, with_each
 from tests.harness.marks import long, unsanitized
+from tests.harness.migrations.moves import await_end
+from tests.harness.migrations.one_slot import TAG, atomically, begin_atomic
 from tests.harness.preload import SYNCS_HANG, Disk, disk_switch
 from tests.harness.requests import lines, run
 from tests.harness.resp import is_error
 
+from .clusters import take_slot_by_force
 from .shop import Shop, order, run_script
 
 PRODUCTS = "SELECT stock, price FROM p WHERE id < 3 ORDER BY id"
@@ -19,10 +28,10 @@ def await_answers(shop: Shop, node: StoreNode) -> None:
     until("only dead letters are left", lambda: all(each["oldest-key"] is None for each in shop.stores(node)))
 
 
-def promote_after(shop: Shop, writes: str, are_stored: bool = False) -> StoreNode:
+def promote_after(shop: Shop, writes: str, are_stored: bool = False, flags: Sequence[object] = ()) -> StoreNode:
     """Returns a former replica that has these writes as dead letters. It has not heard that they `are_stored`."""
-    master = shop.serve()
-    replica = follow(shop.fixture, master, "--appendonly", "yes")
+    master = shop.serve(*flags)
+    replica = follow(shop.fixture, master, "--appendonly", "yes", *flags)
     replica.flags = master.flags
     shop.delay(master, "1h")
     assert run(shop.fixture.connect(master), lines(f"{writes}; WAIT 1 0"))[-1] == 1
@@ -73,6 +82,54 @@ def test_stored_dead_letter(fixture: StoreFixture, table: AnyTable) -> None:
     assert table.sql(PRODUCTS) == ["1005|11", "1015|20"]
 
 
+@with_each("sqlite")
+def test_dead_letters_under_load(fixture: StoreFixture, table: AnyTable) -> None:
+    """outdated writes outlive eight threads that write their keys, compactions and kills; RETRY comes under load"""
+    numbers, clients, rounds = range(10, 210), 4, 3
+    shop = Shop(fixture, table)
+    run_script(table, "INSERT INTO p VALUES " + ", ".join(f"({number}, 0, 0)" for number in numbers))
+    node = promote_after(shop, "; ".join(f"HINCRBY p:{n} stock 1000; HSET p:{n} price 7" for n in numbers),
+                         flags=[*DEBUG, "--threads", 8, "--appendfsync", "always"])
+
+    def add_one_to_each(seed: int) -> None:
+        with node.connect() as client:
+            for number in random.Random(seed).sample(numbers, len(numbers)):
+                assert not is_error(client.call("HINCRBY", f"p:{number}", "stock", 1))
+
+    for lap in range(rounds):
+        with Compactor(lambda: [node], [2048]), ThreadPoolExecutor(clients) as pool:
+            ends = pool.map(add_one_to_each, range(lap * clients, (lap + 1) * clients))
+            while lap == rounds - 1 and node.ask("MAP.STORE", "p:*", "RETRY"):
+                pass
+            list(ends)
+        node.restart(node.kill)
+    shop.await_sent(node)
+    assert table.sql("SELECT DISTINCT stock, price FROM p WHERE id >= 10") == [f"{1000 + clients * rounds}|7"]
+
+
+@long
+@with_each("sqlite")
+def test_dead_letter_holds_its_slot(fixture: StoreFixture, table: AnyTable) -> None:
+    """a slot with an outdated write does not move, also after a later write of its key, until RETRY"""
+    run_script(table, "CREATE TABLE t (id text PRIMARY KEY, a integer, b integer);"
+                      f"INSERT INTO t VALUES ('{TAG}', 0, 0)")
+    fixture.flags += ["--map", f"{MAP} {map_of(table.fields('t', 'id,*'), BEHIND)[MAP]}"]
+    source, target = cast(list[StoreNode], fixture.cluster([{}] * 2))
+    source.delay_writes(f"m:{TAG}none")
+    source.ask("HINCRBY", f"m:{TAG}", "a", 5)
+    take_slot_by_force(fixture, target, source)
+    take_slot_by_force(fixture, source, target)
+    source.await_store(set_aside=1)
+    source.tune("write-delay 1ms")
+    source.ask("HSET", f"m:{TAG}", "b", 1)
+    await_rows(table, "SELECT a, b FROM t", "0|1")
+    begin_atomic(source, target)
+    await_end(fixture, source, b"failed")
+    assert source.ask("MAP.STORE", MAP, "RETRY") == 1
+    atomically(fixture, source, target)
+    assert table.sql("SELECT a, b FROM t") == ["5|1"] and target.ask("HGET", f"m:{TAG}", "a") == b"5"
+
+
 @long.on("postgres")
 @with_each("sqlite", "postgres")
 def test_dead_letter_keeps_its_place(fixture: StoreFixture, table: AnyTable) -> None:
@@ -102,6 +159,53 @@ def test_dead_letter_keeps_ttl(fixture: StoreFixture, table: AnyTable) -> None:
     assert node.ask("MAP.STORE", "t:*", "RETRY") == 1
     shop.await_sent(node)
     assert table.sql("SELECT value, ends IS NULL FROM t ORDER BY id") == ["6|0", "7|1"]
+
+
+def shop_with_texts(fixture: StoreFixture, table: AnyTable, value: str, more: str = "") -> Shop:
+    """The rows 1 and 2 of the map t:* have this value."""
+    run_script(table, "CREATE TABLE t (id integer PRIMARY KEY, value text);"
+                      f"INSERT INTO t VALUES (1, '{value}'), (2, '{value}')")
+    shop = Shop(fixture, table)
+    shop.maps["t:*"] = f"{shop.maps['p:*'].replace('table p', 'table t columns id,value')} {more}"
+    return shop
+
+
+@with_each("sqlite")
+def test_edits_of_dead_string(fixture: StoreFixture, table: AnyTable) -> None:
+    """RETRY keeps a later APPEND, and reports an edit that it cannot keep before it overwrites that"""
+    shop = shop_with_texts(fixture, table, "row")
+    node = promote_after(shop, "APPEND t:1 A; SET t:2 new")
+    run(fixture.connect(node), lines("APPEND t:1 B; SETRANGE t:2 0 c"))
+    await_answers(shop, node)
+    assert node.ask("MAP.STORE", "t:*", "RETRY") == 2
+    await_answers(shop, node)
+    assert table.sql("SELECT value FROM t ORDER BY id") == ["rowAB", "cow"]
+    assert node.ask("MAP.STORE", "t:*", "RETRY") == 1
+    await_rows(table, "SELECT value FROM t ORDER BY id", "rowAB", "new")
+
+
+def check_edits_of_document(fixture: StoreFixture, table: AnyTable, are_stored: bool) -> None:
+    shop = shop_with_texts(fixture, table, '{"n":1,"a":[],"s":0,"price":19.90}', "value-type json")
+    node = promote_after(shop, "JSON.NUMINCRBY t:1 $.n 2; JSON.ARRAPPEND t:2 $.a 1; JSON.SET t:2 $.s 1", are_stored)
+    for patches in ("JSON.NUMINCRBY t:1 $.n 10; JSON.ARRAPPEND t:2 $.a 2", "JSON.SET t:1 $.s 5; JSON.SET t:2 $.s 5"):
+        run(fixture.connect(node), lines(patches))
+        await_answers(shop, node)
+    assert node.ask("MAP.STORE", "t:*", "RETRY") == 2
+    shop.await_sent(node)
+    assert table.sql("SELECT value FROM t ORDER BY id") == ['{"n":13,"a":[],"s":5,"price":19.90}',
+                                                            '{"n":1,"a":[1,2],"s":5,"price":19.90}']
+
+
+@with_each("sqlite")
+def test_edits_of_dead_document(fixture: StoreFixture, table: AnyTable) -> None:
+    """RETRY keeps the later patches of a document"""
+    check_edits_of_document(fixture, table, are_stored=False)
+
+
+@with_each("sqlite")
+def test_edits_of_stored_document(fixture: StoreFixture, table: AnyTable) -> None:
+    """the same if the old master has stored its patches, which then do not count twice"""
+    check_edits_of_document(fixture, table, are_stored=True)
 
 
 @with_each("sqlite")

@@ -1,6 +1,7 @@
 // Outdated writes beside the commands of clients and operators (O9 and O29 of src/store/README.md).
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -118,6 +119,40 @@ TEST_CASE_FIXTURE(StoredMap, "O29: a new string replaces an outdated one, but no
     CHECK(run("map.store m:* drop m:a") == ":1");
     CHECK(entry("m:a").displaced == nullptr);
     CHECK(run("get m:a") == "\"11\"");
+  }
+}
+
+TEST_CASE_FIXTURE(StoredMap, "O29: an outdated string gets a later edit, or conflicts with it") {
+  const StoreRow row{StoreRow::Kind::kString, {"row"}};
+  struct Case {
+    std::vector<std::string> outdated, later;
+    std::string value, basis;  // of the last outdated write; the basis is "-" if it has none
+  };
+  const Case cases[] = {{{"append m:a A"}, {"append m:a B", "append m:a C"}, "rowABC", "rowBC"},
+                        {{"set m:a new"}, {"append m:a B"}, "newB", "-"},
+                        {{"del m:a"}, {"append m:a B"}, "B", "-"},
+                        {{"del m:a", "set m:a new"}, {"append m:a B"}, "newB", "-"},
+                        {{"set m:a new"}, {"setrange m:a 3 B"}, "new", "row"},
+                        {{"del m:a", "set m:a new"}, {"setrange m:a 0 B"}, "new", "row"}};
+  for (const Case& each : cases) {
+    for (const bool is_stored : {false, true}) {
+      INFO(each.outdated.back(), ", then ", each.later[0], is_stored ? ", which is stored" : "");
+      run("map.store m:* drop m:a");
+      run("map.evict m:a");
+      run_with_row("strlen m:a", row);
+      for (const std::string& line : each.outdated) run(line);
+      outdate("m:a", row);
+      for (const std::string& line : each.later) {
+        run(line);
+        if (is_stored) note_stored("m:a");
+      }
+      CHECK(run("map.store m:* retry") == ":1");
+      const OutboxEntry& retried = entry("m:a");
+      const RowChange::Basis* const basis = retried.steps.back().change->basis_of("");
+      CHECK(retried.change->row.texts[0] == each.value);
+      CHECK((basis != nullptr ? basis->old.value_or("") : "-") == each.basis);
+      if (basis != nullptr) CHECK(std::ranges::none_of(retried.steps, &OutboxStep::is_delete));
+    }
   }
 }
 

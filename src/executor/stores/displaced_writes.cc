@@ -8,6 +8,7 @@
 
 #include "base/decimal.h"
 #include "executor/stores/outbox_records.h"
+#include "executor/stores/repeated_edits.h"
 
 namespace cobnut {
 namespace {
@@ -62,6 +63,35 @@ void erase_basis(RowChange& change, Bytes field) {
   std::erase_if(change.bases, [&](const RowChange::Basis& basis) { return basis.field == field; });
 }
 
+// Returns true if the change has edited a string or a document, other than by increments.
+bool edits_value(const RowChange& change) {
+  const RowChange::Basis* const basis = change.basis_of("");
+  return change.row.kind == StoreRow::Kind::kString && basis != nullptr && !basis->is_sum;
+}
+
+// REQUIRES: edits_value(edit)
+std::optional<std::string> repeat_edit(const Store& store, const RowChange& edit, Bytes value) {
+  const auto repeat = store.type == Type::kJson ? repeat_document_edit : repeat_string_edit;
+  return repeat(*edit.basis_of(""), edit.row.texts[0], value);
+}
+
+// An edit moves the basis together with the value, as an increment does. If the two writes conflict,
+// the old one keeps or gets a basis that the row lacks. RETRY then reports that, and overwrites
+// nothing.
+void yield_to_edit(const Store& store, RowChange& old, const RowChange& later) {
+  if (!old.fields.contains("")) return;
+  std::optional<std::string> edited = repeat_edit(store, later, old.row.texts[0]);
+  if (!edited) {
+    if (old.bases.empty()) old.bases.push_back({"", later.basis_of("")->old});
+    return;
+  }
+  old.row.texts[0] = std::move(*edited);
+  for (RowChange::Basis& basis : old.bases) {
+    if (auto moved = repeat_edit(store, later, basis.old.value_or(""))) basis.old = *moved;
+    basis.is_sum = false;
+  }
+}
+
 // An increment moves the basis together with the value. So the row still tells whether the old
 // write was stored (O19).
 void yield_field(RowChange& old, const RowChange& later, const std::string& field) {
@@ -77,10 +107,11 @@ void yield_field(RowChange& old, const RowChange& later, const std::string& fiel
   }
 }
 
-void yield_parts(Letters& letters, const RowChange& later) {
+void yield_parts(const Store& store, Letters& letters, const RowChange& later) {
   StoreRow row = later.row;
   for (DisplacedSteps::Step& letter : letters) {
     RowChange& old = letter.change;
+    if (edits_value(later)) yield_to_edit(store, old, later);
     for (const auto& field : later.fields) yield_field(old, later, field.first);
     const bool both_lack_ttl = later.scope == Scope::kCreate && old.row.expiry_ms == kNoExpiry;
     if (later.changes_expiry() || both_lack_ttl) old.expiry_number = 0;
@@ -110,11 +141,20 @@ void repeat_in(RowChange& last, RowChange later) {
 }
 
 // These letters delete the row, so they must write the later change again.
-void repeat_after(Server& server, const Store& store, Letters& letters, const RowChange& later) {
+void repeat_after(Server& server, const Store& store, Letters& letters, RowChange later) {
   const bool is_deleted = letters.back().change.kind != RowChange::Kind::kPut;
   if (is_deleted && later.scope == Scope::kCreate) return letters.clear();  // It was gone already.
   if (overwrites_value(later)) return letters.clear();
   if (is_deleted && (later.fields.empty() || !store.source.inserts)) return;
+  if (edits_value(later) && (is_deleted || letters.back().change.fields.contains(""))) {
+    const Bytes value = is_deleted ? Bytes() : letters.back().change.row.texts[0];
+    if (std::optional<std::string> edited = repeat_edit(store, later, value)) {
+      later.row.texts[0] = std::move(*edited);
+    } else if (!is_deleted) {  // The delete must not go ahead of the conflict.
+      letters.erase(letters.begin(), letters.end() - 1);
+      return yield_parts(store, letters, later);
+    }
+  }
   if (is_deleted) {
     RowChange fresh = {.row = {later.row.kind}, .scope = Scope::kCreate, .expiry_number = 1};
     if (later.row.kind == StoreRow::Kind::kString) fresh.row.texts = {"0"};
@@ -138,7 +178,7 @@ void put_after(Server& server, const Store& store, Letters& letters, const RowCh
   } else if (std::ranges::any_of(letters, ends_row, &DisplacedSteps::Step::change)) {
     repeat_after(server, store, letters, later);
   } else {
-    yield_parts(letters, later);
+    yield_parts(store, letters, later);
   }
 }
 

@@ -143,6 +143,15 @@ bool is_increment(const CommandSpec& spec) {
   return std::ranges::count(kNames, spec.name) > 0;
 }
 
+RowChange::Basis::Edit edit_of(const CommandSpec& spec) {
+  using enum RowChange::Basis::Edit;
+  constexpr Bytes kAppending[] = {"append", "json.arrappend", "json.strappend"};
+  constexpr Bytes kAssigning[] = {"json.set", "json.mset", "json.merge", "json.del", "json.forget"};
+  if (std::ranges::count(kAppending, spec.name) > 0) return kAppends;
+  if (std::ranges::count(kAssigning, spec.name) > 0) return kAssigns;
+  return spec.name == "json.numincrby" ? kAdds : kUnknown;
+}
+
 // O19. REQUIRES: the change names only the fields of this command.
 void name_bases(RowChange& change, Bytes name, const ChangedKey& changed, OldValues& old) {
   change.bases.clear();
@@ -202,6 +211,7 @@ OldValues old_values_of(Context& cx, Args args) {
     const auto defaults = !found && is_sum ? defaults_of_new_row(cx, key) : nullptr;
     const auto add = [&](Bytes field) {
       RowChange::Basis basis{std::string(field), std::nullopt, is_sum};
+      if (!store->has_hashes) basis.edit = edit_of(spec);
       if (const std::string* const value = row.value_of(field)) basis.old = *value;
       if (defaults != nullptr) basis.old = start_of_increment(*defaults, field);
       old.push_back({key.bytes, std::move(basis), flags.has(KeyFlags::kIfAbsent)});
