@@ -78,6 +78,7 @@ void Outbox::append_step(Bytes key, uint64_t previous, OutboxStep step) {
   const Entries::iterator named = tables.index.at(key);
   OutboxEntry& entry = named->second;
   const Share before = share_of(*named);
+  if (step.is_held) note_held(*named);
   remove_steps_after(entry, step.order);
   const bool merges =
       !entry.steps.empty() && entry.steps.back().order == step.order &&
@@ -108,6 +109,20 @@ void Outbox::remove_step(uint64_t order) {
   const Share before = share_of(*named);
   unlink(named->second, step);
   count(before, share_of(*named));
+}
+
+void Outbox::hold_step(uint64_t order) {
+  const auto [named, step] = steps().at(order);
+  const Share before = share_of(*named);
+  step->is_held = true;
+  note_held(*named);
+  count(before, share_of(*named));
+}
+
+void Outbox::note_held(Entries::value_type& named) {
+  if (std::exchange(named.second.was_held, true)) return;
+  tables_.write().held_keys.insert(named.first);
+  has_held_keys_.store(true);
 }
 
 void Outbox::remove_steps_after(OutboxEntry& entry, uint64_t order) {
@@ -141,7 +156,8 @@ Outbox::Share Outbox::share_of(const Entries::value_type& named) {
           std::ssize(entry.steps),
           static_cast<int64_t>(sizeof(named) + key.size() + value_bytes + entry.step_bytes),
           !entry.set_aside.empty(),
-          entry.set_aside.empty() && entry.displaced != nullptr};
+          entry.set_aside.empty() && entry.displaced != nullptr,
+          entry.was_held};
 }
 
 // Adds before it subtracts, so that no other thread sees totals of 0 while entries exist.
@@ -158,6 +174,7 @@ void Outbox::count(const Share& before, const Share& after) {
   add(&OutboxUsage::bytes, &Share::bytes);
   add(&OutboxUsage::set_aside, &Share::set_aside);
   add(&OutboxUsage::displaced, &Share::displaced);
+  add(&OutboxUsage::held, &Share::held);
 }
 
 std::vector<Bytes> Outbox::keys_in_slot(uint32_t slot) const {
@@ -177,6 +194,10 @@ void Outbox::erase(Bytes key) {
   at->second.settle_tickets(UINT64_MAX, {kGivenUp});
   count(share_of(*at), {});
   remove_steps_after(at->second, 0);
+  if (at->second.was_held) {
+    tables.held_keys.erase(key);
+    has_held_keys_.store(!tables.held_keys.empty());
+  }
   tables.index.erase(found);
   tables.entries.erase(at);
   if (empty()) set_filled(false);
@@ -189,6 +210,8 @@ void Outbox::clear() {
     named.second.settle_tickets(UINT64_MAX, {kGivenUp});
     count(share_of(named), {});
   }
+  tables.held_keys.clear();
+  has_held_keys_.store(false);
   tables.index.clear();
   tables.steps.clear();
   tables.entries.clear();

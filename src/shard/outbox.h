@@ -15,6 +15,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -132,6 +133,7 @@ struct OutboxEntry {
   // The last unanswered write-through that did not bypass the key's queue of waiting requests. Only
   // such a change makes other requests wait, so that scripts cannot starve them.
   uint64_t awaited_number = 0;
+  bool was_held = false;    // it was set aside, or has had a held step; only Outbox sets this
   bool is_delayed = false;  // the last attempt to write its first step has failed
   // Whether the store has filled in default values that the key in memory lacks.
   bool lacks_defaults = false;
@@ -157,6 +159,7 @@ struct alignas(64) OutboxUsage {
   std::atomic<int64_t> keys{0}, steps{0}, bytes{0};
   std::atomic<int64_t> set_aside{0};  // number of those keys that are held back for an operator
   std::atomic<int64_t> displaced{0};  // number of the other keys that have displaced steps
+  std::atomic<int64_t> held{0};       // number of the keys in Outbox::held_keys()
 };
 struct AllOutboxes {
   std::array<OutboxUsage, kMapNumbers> loads;
@@ -208,6 +211,11 @@ class Outbox {
   void append_step(Bytes key, uint64_t previous, OutboxStep step);
   void set_change(uint64_t order, RowChange change);
   void remove_step(uint64_t order);
+  void hold_step(uint64_t order);
+
+  // Returns the keys whose entries are or were set aside, or have had a held step (O15).
+  const std::set<Bytes>& held_keys() const { return tables_.read().held_keys; }
+  bool has_held_keys() const { return has_held_keys_.load(); }  // Any thread may call it.
 
   // Returns the keys in `slot` that have an entry. It scans all entries of the outbox.
   std::vector<Bytes> keys_in_slot(uint32_t slot) const;
@@ -219,6 +227,7 @@ class Outbox {
     const Share before = is_new ? Share{} : share_of(*at);
     change(at->second);
     if (at->second.change == nullptr) remove_steps_after(at->second, 0);
+    if (!at->second.set_aside.empty()) note_held(*at);
     count(before, share_of(*at));
   }
   // erase() and clear() fail the pending tickets of the entries that they remove.
@@ -235,12 +244,13 @@ class Outbox {
     // lookup would miss the CPU cache at each level.
     std::unordered_map<Bytes, Entries::iterator, KeyedHash> index;
     std::map<uint64_t, Placed> steps;
+    std::set<Bytes> held_keys;
     KeyQueues queues;
   };
   // The contribution of one entry to its map's OutboxUsage.
   struct Share {
     MapNumber map = kNoMap;
-    int64_t keys = 0, steps = 0, bytes = 0, set_aside = 0, displaced = 0;
+    int64_t keys = 0, steps = 0, bytes = 0, set_aside = 0, displaced = 0, held = 0;
   };
   void set_filled(bool is_filled);
   OutboxEntry* look_up(Bytes key) const;
@@ -248,6 +258,7 @@ class Outbox {
   std::pair<Entries::iterator, bool> find_or_add(const Key& key);
   void remove_steps_after(OutboxEntry& entry, uint64_t order);
   void unlink(OutboxEntry& entry, std::list<OutboxStep>::iterator step);
+  void note_held(Entries::value_type& named);
   static Share share_of(const Entries::value_type& named);
   void count(const Share& before, const Share& after);
 
@@ -256,6 +267,7 @@ class Outbox {
   AllOutboxes* all_ = nullptr;
   std::atomic<uint64_t> newest_order_{0};
   uint32_t shard_ = 0;
+  std::atomic<bool> has_held_keys_{false};
   bool is_filled_ = false;  // whether the outbox has an entry, or expect_entry() has announced one
 };
 

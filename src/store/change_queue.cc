@@ -306,6 +306,7 @@ bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
       return previous != nullptr && previous->unit != item->unit;
     }
     return !maps[item->map].is_open || waits_in_walk(*item, {}, now_ms) ||
+           waits_for_other_writer(*item, now_ms) ||
            (!trouble.is_parked && has_pending(relations.awaited[item->lane()], place_of(*item)));
   });
 }
@@ -373,19 +374,6 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress,
 }
 
 // ---- what the writer asks
-
-std::vector<ChangeQueue::Item> ChangeQueue::held_writes(
-    const std::bitset<kMapNumbers>& deleting) const {
-  std::bitset<kMapNumbers> reached;
-  for (MapNumber map = 0; map < kMapNumbers; map++) {
-    if (deleting[map]) reached |= relations.reached[map];
-  }
-  std::vector<Item> writes;
-  for (auto at = held_.begin(); at != held_.end() && reached.any(); ++at) {
-    if (const Item& item = items_.at(*at); reached[item.map]) writes.push_back(item);
-  }
-  return writes;
-}
 
 ChangeQueue::Firsts ChangeQueue::firsts_of(MapNumber map) const {
   using enum OutboxStep::Kind;

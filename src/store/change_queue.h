@@ -132,9 +132,6 @@ class ChangeQueue {
   void begin_round() { next_ms_ = INT64_MAX; }
 
   bool waits_for(const Item& later, const Item& earlier) const;
-  // Returns the refused writes that a delete in one of these maps may overtake, and whose rows its
-  // cascade could destroy (O15).
-  std::vector<Item> held_writes(const std::bitset<kMapNumbers>& deleting) const;
   // Describes the oldest pending steps of one map.
   struct Front {
     uint64_t untried = UINT64_MAX;  // the order of the first step that has not failed

@@ -108,7 +108,8 @@ ForeignWaits foreign_waits(const Store& own, const Store& other) {
     const bool cascades =
         later.runs_code(OutboxStep::Kind::kDelete) || !later.catalog->reached.empty();
     return {.deletes = cascades && other.write_outage().empty(),
-            .steps = !later.catalog->related.empty() && other.stats().is_up};
+            .steps = !later.catalog->related.empty() && other.stats().is_up,
+            .reaches = cascades};
   }
   if (!own.shares_database_with(other)) return {};
   const bool is_known =
@@ -116,7 +117,15 @@ ForeignWaits foreign_waits(const Store& own, const Store& other) {
   return {
       .deletes = later.reaches(earlier),
       .steps = is_known && (have_common_table(later.catalog->tables, earlier.catalog->reached) ||
-                            later.shares_rows_with(earlier))};
+                            later.shares_rows_with(earlier)),
+      .reaches = later.reaches(earlier),
+      .has_foreign_key = have_common_table(earlier.catalog->tables, later.catalog->reached) &&
+                         have_common_table(earlier.catalog->tables, later.catalog->related) &&
+                         have_common_table(later.catalog->tables, earlier.catalog->related)};
+}
+
+bool may_be_same_table(const TableCatalog& one, const TableCatalog& other) {
+  return have_common_table(one.tables, other.tables);
 }
 
 }  // namespace cobnut::store

@@ -35,7 +35,11 @@ struct MapRelations {
 struct ForeignWaits {
   bool deletes = false;  // Its deletes wait for all of them.
   bool steps = false;    // All its steps wait for their deletes.
+  // Whether its deletes may reach that map's rows, and whether they may do so without a trigger.
+  bool reaches = false, has_foreign_key = false;
 };
 ForeignWaits foreign_waits(const Store& own, const Store& other);
+
+bool may_be_same_table(const TableCatalog& one, const TableCatalog& other);
 
 }  // namespace cobnut::store

@@ -237,7 +237,7 @@ void Settlement::note_failure(Held& held) {
   if (held.entry.is_through || held.entry.is_outdated()) return;
   const bool is_parked =
       trouble != nullptr && trouble->is_parked && !held.sent.result.failed->ends_session();
-  held.step->is_held |= is_parked;
+  if (trouble != nullptr && trouble->is_parked) held.shard.outbox.hold_step(held.step->order);
   if (!held.is_last() && (is_parked || !held.sent.map->store.source.is_sql()))
     return join_next(held);
   held.step->is_refused = is_parked;
@@ -270,7 +270,7 @@ void Settlement::note_changed(Held& held, const StepBatch& batch) {
     if (follows_own_trigger(sent, batch)) failure.cause += kOrOwnTrigger;
     queue_.doom(item->unit, failure);
   } else if (held.step == held.entry.steps.begin()) {
-    held.step->is_held = true;
+    outbox.hold_step(held.step->order);
     held.step->is_refused = true;
     if (!held.is_last()) return join_next(held);
     queue_.doom(item->unit, *sent.result.failed);

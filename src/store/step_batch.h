@@ -42,8 +42,6 @@ struct SentStep {
 
 struct StepBatch {
   std::vector<SentStep> steps;  // They are in the order of sending.
-  // These are refused writes, which are not sent. No delete of the batch may destroy their rows.
-  std::vector<SentStep> kept;
   uint64_t role_epoch = 0;
   AwaitedPositions needs;  // what the disk and the backups must have before it is sent
   WriteTransaction transaction;

@@ -249,6 +249,7 @@ void StoreLink::add_use() {
 }
 
 void StoreLink::begin_write(WriteTransaction& transaction) {
+  if (transaction.refusal) return connection_.send(transaction.refusal);
   int64_t timeout_ms = transaction.limits.timeout_ms;
   std::set<StoreLink*> links;
   for (const RowWrite& write : transaction.writes) {
@@ -446,6 +447,7 @@ MaybeStoreFailure StoreLink::select_map() {
   if (defined_on_ != connection_.number()) words = program_.words_of_map();
   std::vector<Bytes> argv = {"USE", id};
   argv.insert(argv.end(), words.begin(), words.end());
+  connection_.map_id = StoreConnection::kUnknownMap;  // A failed USE leaves no map current.
   if (MaybeStoreFailure failed = connection_.tell(argv)) return failed;
   if (MaybeStoreFailure failed = first_error(replies_)) return failed;
   defined_on_ = connection_.number();

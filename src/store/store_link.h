@@ -41,7 +41,9 @@ struct RowWrite {
 struct WriteTransaction {
   std::vector<RowWrite> writes;
   // No delete of the transaction may destroy the rows of these keys (O15).
-  std::vector<std::pair<StoreLink*, Bytes>> kept;
+  std::vector<std::pair<StoreLink*, std::string>> kept;
+  // If these rows cannot be checked, nothing is sent, and this counts as the store's answer.
+  MaybeStoreFailure refusal;
   // Whether the store may retry a refused write after the later writes of the transaction.
   bool may_reorder = false;
   std::vector<AttemptMark> marks;

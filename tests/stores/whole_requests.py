@@ -1,16 +1,13 @@
 """A request is stored whole or not at all, its key gets what the row has, and one row holds up no more than it must."""
 from __future__ import annotations
 
-import os
-
 from tests.harness import until
-from tests.harness.fixtures.databases import BAD, AnyTable, PostgresTable, RemoteTable, SqliteTable
+from tests.harness.fixtures.databases import BAD, AnyTable, PostgresTable, RemoteTable
 from tests.harness.fixtures.maps import Maps
 from tests.harness.fixtures.stores import BEHIND, MAP, THROUGH, StoreFixture, map_of, with_each
 from tests.harness.requests import lines, run
 from tests.harness.resp import as_text, is_error
 
-from .delete_order import check_moved, create, folders_of
 from .order import REQUEST_FORMS, as_transaction, with_each_sql
 from .shop import Shop, order
 
@@ -70,34 +67,6 @@ def test_own_trigger(fixture: StoreFixture, table: AnyTable) -> None:
     shop = Shop(fixture, table, THROUGH)
     reply = fixture.connect(shop.serve()).call_all(order(1, "HINCRBY p:1 stock 5"))[-1]
     assert "or a trigger of an earlier write in this request" in as_text(reply) and not table.sql("SELECT id FROM o")
-
-
-def with_other_login(table: AnyTable, maps: Maps) -> Maps:
-    """The folders get another path of the file, or a password file of their own."""
-    path = table.path if isinstance(table, SqliteTable) else str(table.server.password_file)
-    os.symlink(path, path + "2")
-    return maps | {"f:*": maps["f:*"].replace(path, path + "2")}
-
-
-@with_each_sql
-def test_delete_of_other_writer(fixture: StoreFixture, table: AnyTable) -> None:
-    """a delete waits for the write-behinds of a map that logs in differently"""
-    node, client = fixture.serve_maps(with_other_login(table, create(table, folders=THROUGH)))
-    node.delay_writes("m:0")
-    run(client, lines("HSET m:1 folder 0; DEL f:1"))
-    check_moved(table)
-
-
-@with_each("sqlite")
-def test_write_after_other_delete(fixture: StoreFixture, table: AnyTable) -> None:
-    """a document that is put into a new folder waits for the delete of the old one, which another writer has"""
-    node, client = fixture.serve_maps(with_other_login(table, create(table)))
-    node.delay_writes("m:0")
-    node.tune("write-delay 1ms")
-    client.ok("MAP.SET f:* write-delay 300ms")
-    run(client, lines("DEL f:2; HSET m:3 folder 2 body new"))
-    until("the folder is deleted", lambda: not folders_of(node)["outbox-keys"])
-    node.await_store(set_aside=1)  # In SQL the insert fails too, and no cascade takes an acknowledged row.
 
 
 STAMPED = """CREATE TABLE actors (id integer PRIMARY KEY, name text, changed timestamp);

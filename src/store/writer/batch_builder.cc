@@ -1,7 +1,6 @@
 #include "store/writer/batch_builder.h"
 
 #include <algorithm>
-#include <bitset>
 #include <utility>
 
 namespace cobnut::store {
@@ -27,11 +26,10 @@ StepBatch BatchBuilder::build(std::vector<ChangeQueue::Item> items, uint64_t rol
                 [&](SentStep& sent, Shard& shard, Effects*) { take_step(sent, shard, batch); });
   const bool overtakes = overtakes_postponed_step(batch);
   std::erase_if(batch.steps, [](const SentStep& each) { return each.change == nullptr; });
-  if (overtakes) {
+  if (overtakes || !kept_rows_.add_to(batch)) {
     writer_.settlement.release(batch);
     return StepBatch();
   }
-  add_kept_rows(batch);
   return batch;
 }
 
@@ -105,27 +103,6 @@ bool BatchBuilder::overtakes_postponed_step(const StepBatch& batch) const {
     }
   }
   return false;
-}
-
-// A delete may overtake a write that the store has refused. The batch names the rows of such
-// writes, so that the store refuses a delete whose cascade would destroy one of them (O15).
-void BatchBuilder::add_kept_rows(StepBatch& batch) {
-  std::bitset<kMapNumbers> deleting;
-  for (const SentStep& sent : batch.steps) {
-    if (sent.is_delete()) deleting.set(sent.item.map);
-  }
-  for (const ChangeQueue::Item& item : queue_.held_writes(deleting))
-    batch.kept.push_back({item, writer_.maps[item.map]});
-  const auto find_key = [&](SentStep& held, Shard& shard, Effects*) {
-    const Outbox::Placed* const placed = held.find_in(shard);
-    if (placed == nullptr) {
-      queue_.remove(held.item.id);  // If the step has only moved, the next scan finds it again.
-    } else if (!placed->step->is_delete()) {
-      held.key = placed->named->first;
-    }
-  };
-  for_each_step(server_, batch.kept, batch.role_epoch, writer_.stops, find_key);
-  std::erase_if(batch.kept, [](const SentStep& held) { return held.key.empty(); });
 }
 
 }  // namespace cobnut::store

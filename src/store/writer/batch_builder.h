@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "store/writer/kept_rows.h"
 #include "store/writer/writer_context.h"
 
 namespace cobnut::store {
@@ -24,11 +25,11 @@ class BatchBuilder {
   bool postpone_step(const ChangeQueue::Item& item, const Outbox::Placed& placed,
                      const StepBatch& batch, int64_t now_ms);
   bool overtakes_postponed_step(const StepBatch& batch) const;
-  void add_kept_rows(StepBatch& batch);
 
   WriterContext& writer_;
   Server& server_ = writer_.server;
   ChangeQueue& queue_ = writer_.queue;
+  KeptRows kept_rows_{writer_};
 };
 
 }  // namespace cobnut::store

@@ -32,8 +32,6 @@ void fill_transaction(StepBatch& batch) {
       undisturbed.emplace(sent.item.id, sent.change.get());
     }
   }
-  for (const SentStep& held : batch.kept)
-    transaction.kept.emplace_back(&held.map->session.link(), held.key);
   transaction.may_reorder = batch.has_one_unit() && batch.steps.size() > 1;
 }
 
