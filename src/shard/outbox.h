@@ -63,12 +63,12 @@ struct OutboxStep {
   uint64_t id = 0;      // its first change, which names the step even if it moves to a later place
   std::shared_ptr<const RowChange> change;  // names only the parts that this step writes
   Kind kind = Kind::kPlain;
+  bool is_held = false;  // It is or follows a refused write, so deletes may overtake it (O15).
 
   // -- The remaining fields are local to this process: they are neither persisted nor replicated.
   bool is_under_way = false;
   bool is_in_doubt = false;  // an attempt may have stored it (O14)
   bool is_refused = false;   // the next change of its key takes it along
-  bool is_held = false;      // it has been refused, so later deletes may overtake it (O15)
   bool builds = false;       // a write-through that fails with the step before it (O13)
   bool is_lone_set = false;  // a write-through whose request only overwrites this key
   bool is_followed = false;  // another change lies between its place and its last change

@@ -53,8 +53,8 @@ struct RowChange {
     std::string field;
     std::optional<std::string> old;  // nothing: the field was absent
     bool is_sum = false;             // only increments have changed it since
-    // What all changes of a string or a document have done since, if that is known. No record
-    // has it.
+    // What all changes of a string or a document have done since, if that is known. Only the
+    // record of a held step has it.
     enum class Edit : uint8_t { kUnknown, kAppends, kAssigns, kAdds } edit = Edit::kUnknown;
   };
   std::vector<Basis> bases;

@@ -24,7 +24,7 @@ void StoreHealth::note_success(Side side, Operation what) {
 // The cause of a failed request may quote a key or a value.
 void StoreHealth::note_failure(Side side, Operation what, const std::string& cause) {
   MutexLock lock(mutex_);
-  last_error_ = cause;
+  last_error_ = outage_causes_[side] = cause;
   const bool counts = what != Operation::kSameKey || !is_failing(side);
   if (counts && side == kWrites) counted_ms_ = monotonic_clock_ms();
   const bool is_logged = logged_[side].has_value();
@@ -113,7 +113,9 @@ std::string StoreHealth::last_error() const {
 
 std::string StoreHealth::outage(Side side) const {
   if (side == kWrites && is_fenced()) return "another server writes to the store of this map";
-  return failures_in_a_row_[side].load() < kOutageFailures ? "" : last_error();
+  if (failures_in_a_row_[side].load() < kOutageFailures) return {};
+  const MutexLock lock(mutex_);
+  return outage_causes_[side];
 }
 
 StoreStats StoreHealth::stats() const {

@@ -63,6 +63,8 @@ class StoreHealth {
   std::atomic<bool> is_fenced_{false};
   mutable Mutex mutex_;
   std::string last_error_ GUARDED_BY(mutex_);
+  // By Side. Unlike last_error_, these are not the refusal of some key.
+  std::array<std::string, 2> outage_causes_ GUARDED_BY(mutex_);
   std::string writers_flaw_ GUARDED_BY(mutex_), held_up_by_ GUARDED_BY(mutex_);
   int64_t refusal_logged_ms_ GUARDED_BY(mutex_) = 0;
   // When the last failure of writes came that was counted towards an outage.

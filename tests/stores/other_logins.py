@@ -6,7 +6,7 @@ import os
 from tests.harness import until
 from tests.harness.fixtures.databases import BAD, AnyTable, MysqlTable, RemoteTable, SqliteTable
 from tests.harness.fixtures.maps import Maps
-from tests.harness.fixtures.stores import THROUGH, StoreFixture, StoreNode, follow, with_each
+from tests.harness.fixtures.stores import MAP, THROUGH, StoreFixture, StoreNode, follow, with_each
 from tests.harness.marks import long
 from tests.harness.requests import lines, run
 from tests.harness.resp import is_error
@@ -100,4 +100,45 @@ def test_login_cannot_check_dead_letter(fixture: StoreFixture, table: RemoteTabl
     table.server.sql("GRANT SELECT ON docs TO clerk")
     until("another folder can be deleted", lambda: not is_error(client.call("DEL", "f:2")))
     client.expect("DEL f:1", "STORE the delete could destroy*set aside;*")
+    assert table.sql("SELECT id FROM docs") == ["1"]
+
+
+def check_correction_outlives_kill(fixture: StoreFixture, table: AnyTable, maps: Maps) -> None:
+    node, client = fixture.serve_maps(maps, "--appendonly", "yes", "--appendfsync", "always")
+    run(client, lines(f"HSET m:1 folder 0 body {BAD}; DEL f:1"))
+    node.await_store(set_aside=1)
+    await_folders_aside(node, 1)
+    with table.slow():
+        run(client, lines("HSET m:1 body kept; MAP.STORE f:* RETRY"))
+        node.kill()
+    node.restart(node.kill)
+    node.await_sent()
+    assert table.sql("SELECT folder, body FROM docs WHERE id = 1") == ["0|kept"]
+
+
+@with_each("sqlite")
+def test_correction_outlives_kill(fixture: StoreFixture, table: AnyTable) -> None:
+    """a corrected dead letter is sent after the retried delete, which spares its row also after a restart"""
+    check_correction_outlives_kill(fixture, table, create(table))
+
+
+@with_each("sqlite")
+def test_correction_of_other_writer_outlives_kill(fixture: StoreFixture, table: AnyTable) -> None:
+    """the same with two logins"""
+    check_correction_outlives_kill(fixture, table, with_other_login(table, create(table)))
+
+
+@with_each("postgres")
+def test_delete_beside_locked_login(fixture: StoreFixture, table: RemoteTable) -> None:
+    """a delete spares the row of a pending write whose login does not work since the restart"""
+    maps = create(table, folders=THROUGH)
+    table.sql(f"CREATE USER clerk PASSWORD '{table.server.password}'; GRANT ALL ON docs TO clerk")
+    maps[MAP] = maps[MAP].replace("user=postgres", "user=clerk")
+    node, client = fixture.serve_maps(maps, "--appendonly", "yes", "--appendfsync", "always")
+    node.delay_writes("m:0")
+    run(client, lines("HSET m:1 folder 0"))
+    table.sql("ALTER USER clerk NOLOGIN")
+    client = node.restart(node.kill)
+    client.expect("DEL f:1", "STORE the delete could destroy*")
+    run(client, lines("DEL f:2"))
     assert table.sql("SELECT id FROM docs") == ["1"]

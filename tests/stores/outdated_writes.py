@@ -184,6 +184,34 @@ def test_edits_of_dead_string(fixture: StoreFixture, table: AnyTable) -> None:
     await_rows(table, "SELECT value FROM t ORDER BY id", "rowAB", "new")
 
 
+@with_each("sqlite")
+def test_pending_edits_of_dead_letters(fixture: StoreFixture, table: AnyTable) -> None:
+    """RETRY keeps patches of several kinds that are still pending, also if they have outlived a kill"""
+    shop = shop_with_texts(fixture, table, '{"n":100}', "value-type json")
+    node = promote_after(shop, "JSON.NUMINCRBY t:1 $.n 1; JSON.NUMINCRBY t:2 $.n 1", flags=["--appendfsync", "always"])
+    node.ask("JSON.GET", "t:1")
+    with table.slow():
+        run(fixture.connect(node), lines("JSON.NUMINCRBY t:1 $.n 1; JSON.SET t:1 $.k 5"))
+        node.kill()
+    node.restart(node.kill)
+    await_answers(shop, node)
+    shop.delay(node, "1h")
+    run(fixture.connect(node), lines("JSON.NUMINCRBY t:2 $.n 10; JSON.SET t:2 $.k 5; MAP.STORE t:* RETRY"))
+    shop.await_sent(node)
+    assert table.sql("SELECT value FROM t ORDER BY id") == ['{"n":102,"k":5}', '{"n":111,"k":5}']
+
+
+@with_each("sqlite")
+def test_conflict_with_pending_edit(fixture: StoreFixture, table: AnyTable) -> None:
+    """RETRY reports a conflict with a pending SETRANGE, and with an increment of what was no number"""
+    shop = shop_with_texts(fixture, table, "100")
+    node = promote_after(shop, "APPEND t:1 1; SET t:2 abc")
+    shop.delay(node, "1h")
+    run(fixture.connect(node), lines("SETRANGE t:1 0 9; INCR t:2; MAP.STORE t:* RETRY"))
+    until("both are dead letters again", lambda: shop.stores(node)[3]["set-aside"] == 2)
+    assert table.sql("SELECT value FROM t ORDER BY id") == ["900", "101"]
+
+
 def check_edits_of_document(fixture: StoreFixture, table: AnyTable, are_stored: bool) -> None:
     shop = shop_with_texts(fixture, table, '{"n":1,"a":[],"s":0,"price":19.90}', "value-type json")
     node = promote_after(shop, "JSON.NUMINCRBY t:1 $.n 2; JSON.ARRAPPEND t:2 $.a 1; JSON.SET t:2 $.s 1", are_stored)

@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(StoredMap, "O29: an outdated string gets a later edit, or conf
   const StoreRow row{StoreRow::Kind::kString, {"row"}};
   struct Case {
     std::vector<std::string> outdated, later;
-    std::string value, basis;  // of the last outdated write; the basis is "-" if it has none
+    std::string value, basis;  // The last outdated write has them. "-" is no basis.
   };
   const Case cases[] = {{{"append m:a A"}, {"append m:a B", "append m:a C"}, "rowABC", "rowBC"},
                         {{"set m:a new"}, {"append m:a B"}, "newB", "-"},

@@ -52,11 +52,19 @@ std::optional<std::string> increment_of(const RowChange& change, Bytes field) {
   return subtract_decimals(*result, basis->old.value_or("0"));
 }
 
-// An absent field counts as 0. A value that is no number stays.
-void add_to_field(StoreRow& row, const std::string& field, Bytes increment) {
+// An absent field counts as 0. Returns false if the value is no number, and so stays.
+bool add_to_field(StoreRow& row, const std::string& field, Bytes increment) {
   if (row.value_of(field) == nullptr) row.texts.insert(row.texts.end(), {field, "0"});
   std::string& value = *row.value_of(field);
-  value = add_decimals(value, increment).value_or(value);
+  const std::optional<std::string> sum = add_decimals(value, increment);
+  value = sum.value_or(value);
+  return sum.has_value();
+}
+
+// The old write keeps or gets a basis that the row lacks. RETRY then reports the conflict, and
+// overwrites nothing.
+void note_conflict(RowChange& old, const RowChange& later, const std::string& field) {
+  if (old.basis_of(field) == nullptr) old.bases.push_back({field, later.basis_of(field)->old});
 }
 
 void erase_basis(RowChange& change, Bytes field) {
@@ -75,16 +83,11 @@ std::optional<std::string> repeat_edit(const Store& store, const RowChange& edit
   return repeat(*edit.basis_of(""), edit.row.texts[0], value);
 }
 
-// An edit moves the basis together with the value, as an increment does. If the two writes conflict,
-// the old one keeps or gets a basis that the row lacks. RETRY then reports that, and overwrites
-// nothing.
+// An edit moves the basis together with the value, as an increment does.
 void yield_to_edit(const Store& store, RowChange& old, const RowChange& later) {
   if (!old.fields.contains("")) return;
   std::optional<std::string> edited = repeat_edit(store, later, old.row.texts[0]);
-  if (!edited) {
-    if (old.bases.empty()) old.bases.push_back({"", later.basis_of("")->old});
-    return;
-  }
+  if (!edited) return note_conflict(old, later, "");
   old.row.texts[0] = std::move(*edited);
   for (RowChange::Basis& basis : old.bases) {
     if (auto moved = repeat_edit(store, later, basis.old.value_or(""))) basis.old = *moved;
@@ -100,7 +103,7 @@ void yield_field(RowChange& old, const RowChange& later, const std::string& fiel
     old.fields.erase(field);
     erase_basis(old, field);
   } else if (const std::optional<std::string> increment = increment_of(later, field)) {
-    add_to_field(old.row, field, *increment);
+    if (!add_to_field(old.row, field, *increment)) return note_conflict(old, later, field);
     const auto basis = std::ranges::find(old.bases, field, &RowChange::Basis::field);
     if (basis == old.bases.end()) return;
     if (auto moved = add_decimals(basis->old.value_or("0"), *increment)) basis->old = *moved;

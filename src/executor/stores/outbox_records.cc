@@ -28,11 +28,12 @@ constexpr size_t kNumberAt = 3, kKindAt = 4;
 constexpr size_t kRowHeadWords = 3, kPartsHeadWords = 3;  // They go before the texts, or the parts.
 constexpr Bytes kPartsMark = "9223372036854775807", kNeedsRowMark = "9223372036854775806";
 constexpr Bytes kStepMark = "9223372036854775805", kStepsDoneMark = "9223372036854775804";
-constexpr Bytes kDisplacedMark = "9223372036854775803";
+constexpr Bytes kDisplacedMark = "9223372036854775803", kHeldMark = "9223372036854775802";
+constexpr Bytes kEditNames[] = {"unknown", "appends", "assigns", "adds"};       // by Basis::Edit
 constexpr Bytes kStepNames[] = {"plain", "structural", "delete", "unordered"};  // by Kind
 constexpr Bytes kBasisNames[] = {"null", "value", "null-sum", "sum", "nothing"};
 constexpr size_t kHasOld = 1, kIsSum = 2, kNoBasis = 4;  // indexes of these
-constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepScopeAt = 8;
+constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepScopeAt = 8, kHeldEditAt = 5;
 constexpr size_t kReasonAt = 5, kDisplacedOrderAt = 6, kDisplacedKindAt = 7, kCountAt = 8;
 constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
 constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
@@ -107,6 +108,13 @@ void with_step_args(Bytes key, uint64_t previous, const OutboxStep& step, F writ
                            numbers[2], kStepNames[static_cast<size_t>(step.kind)]});
   add_parts_args(argv, change);
   write(argv);
+  if (!step.is_held) return;
+  const RowChange::Basis* const basis = change.basis_of("");
+  const Bytes held[] = {
+      kOutboxCommand, key,
+      "DONE",         kHeldMark,
+      numbers[1],     kEditNames[basis != nullptr ? static_cast<size_t>(basis->edit) : 0]};
+  write(held);
 }
 
 template <typename F>
@@ -300,6 +308,25 @@ bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
   return true;
 }
 
+bool apply_held(Server& server, std::span<const Bytes> argv, Effects* effects) {
+  const auto order =
+      argv.size() == kHeldEditAt + 1 ? parse_uint(argv[kHeldEditAt - 1]) : std::nullopt;
+  const size_t edit = index_in(kEditNames, argv.back());
+  if (!order || edit == std::size(kEditNames)) return false;
+  Outbox& outbox = server.shards.of(Key(argv[1]).position).outbox;
+  const Outbox::Placed* const placed = outbox.find_step(*order);
+  if (placed == nullptr || placed->named->first != argv[1]) return true;
+  outbox.hold_step(*order);
+  if (edit != 0) {
+    RowChange change = *placed->step->change;
+    for (RowChange::Basis& basis : change.bases)
+      basis.edit = static_cast<RowChange::Basis::Edit>(edit);
+    outbox.set_change(*order, std::move(change));
+  }
+  if (effects != nullptr) effects->write_outbox(argv);
+  return true;
+}
+
 // The operator wants a write stored whose row has changed. So a sum is computed anew, and any other
 // value overwrites the row.
 void forget_bases(Outbox& outbox, const OutboxEntry& entry) {
@@ -447,6 +474,7 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
                               [](RowChange& change, uint64_t) { change.insert_number = 0; });
   }
   if (argv[2] == "DONE" && argv[kNumberAt] == kStepMark) return apply_step(server, argv, effects);
+  if (argv[2] == "DONE" && argv[kNumberAt] == kHeldMark) return apply_held(server, argv, effects);
   if (argv[2] == "DONE" && argv[kNumberAt] == kDisplacedMark)
     return apply_displaced(server, argv, effects);
   const Key key(argv[1]);

@@ -10,6 +10,7 @@
 //   OUTBOX key DONE 9223372036854775805 number order previous kind scope expiry inserts part...
 //   OUTBOX key DONE 9223372036854775804 order
 //   OUTBOX key DONE 9223372036854775803 number [reason order kind count row... parts...]
+//   OUTBOX key DONE 9223372036854775802 order edit
 //
 // No entry has one of these large numbers, so a version that does not know a form skips it. The
 // first three follow a PUT, which has the sum of all unsent changes.
@@ -24,6 +25,8 @@
 //   ...803  adds a displaced step to the entry (O29), or without a reason removes them all. The
 //           `count` words of its row are those of a PUT from its kind on. Its parts are the words
 //           of a step from its scope on.
+//   ...802  follows a step that is held (O15). It also says how that step has edited a string or
+//           a document: unknown, appends, assigns or adds (O29).
 //
 // All functions REQUIRE that the shard of the key is held. `effects` is nullptr if changes are not
 // being recorded.

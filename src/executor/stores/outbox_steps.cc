@@ -76,13 +76,20 @@ StepPlace place_in_order(const Store& store, const OutboxStep& last, const Outbo
   return last.kind == StepKind::kPlain ? StepPlace::kOfChange : StepPlace::kOfLast;
 }
 
+// Displaced steps can repeat only an edit of one kind (O29).
+bool are_unlike_edits(const RowChange& one, const RowChange& other) {
+  const RowChange::Basis *const a = one.basis_of(""), *const b = other.basis_of("");
+  return a != nullptr && b != nullptr && (a->edit != b->edit || a->is_sum != b->is_sum);
+}
+
 StepPlace place_of(Store& store, const OutboxUsage& load, const OutboxEntry& entry,
-                   const OutboxStep& step) {
+                   const OutboxStep& step, const RowChange& change) {
   const OutboxStep& last = entry.steps.back();
   const bool is_sql = store.source.is_sql();
   if (last.is_under_way) return StepPlace::kOwn;
   if (last.is_refused || !entry.set_aside.empty()) return StepPlace::kOfChange;
   if ((last.is_in_doubt || step.is_in_doubt) && is_sql) return StepPlace::kOwn;
+  if (entry.displaced != nullptr && are_unlike_edits(*last.change, change)) return StepPlace::kOwn;
   const bool is_through = store.source.write == StoreWrite::kThrough;
   if (is_through && last.request != step.request) {
     const bool merges = is_sql ? last.is_lone_set && step.is_lone_set : !last.is_delete();
@@ -143,9 +150,9 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
   step.order = step.id = step.number;
   step.since_ms = step.deleted_ms = shard.keyspace.clock_ms();
   step.kind = kind_of(store, change, last);
-  const StepPlace place = has_last
-                              ? place_of(store, server.stores.outbox_of(entry->map), *entry, step)
-                              : StepPlace::kOwn;
+  const StepPlace place =
+      has_last ? place_of(store, server.stores.outbox_of(entry->map), *entry, step, change)
+               : StepPlace::kOwn;
   step.is_followed = place == StepPlace::kOfLast && !is_newest(store, *last);
   note_marks(store, step);
 
@@ -177,7 +184,7 @@ void add_outbox_change(Server& server, Store& store, const Key& key, RowChange c
 void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects* effects) {
   for (auto& [order, kind, change] : take_displaced_steps(server, store, key, effects)) {
     add_outbox_change(server, store, key, std::move(change),
-                      {.number = order, .is_in_doubt = true, .is_held = true, .request = order},
+                      {.number = order, .is_held = true, .is_in_doubt = true, .request = order},
                       effects);
   }
 }

@@ -24,7 +24,10 @@ void fill_transaction(StepBatch& batch) {
   for (SentStep& sent : batch.steps) {
     remove_dropped_fields(sent);
     const auto previous = undisturbed.find(sent.item.previous);
-    const RowChange* const before = previous != undisturbed.end() ? previous->second : nullptr;
+    // A displaced step that was retried has not built on the step before it (O29).
+    const bool builds_on_it =
+        previous != undisturbed.end() && !(sent.item.is_held && sent.item.is_in_doubt);
+    const RowChange* const before = builds_on_it ? previous->second : nullptr;
     transaction.writes.push_back({&sent.map->session.link(), sent.key, sent.change.get(), before});
     if (sent.is_delete() || sent.map->store.table.may_change_values()) {
       undisturbed.clear();

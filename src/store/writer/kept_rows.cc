@@ -28,19 +28,15 @@ std::vector<Deleter> deleters_of(const StepBatch& batch) {
   return deleters;
 }
 
-// A step before the order `before` counts too. RETRY has revived it, and its writer may not have
-// published that yet.
-bool has_held_write(const OutboxEntry& entry, uint64_t before) {
-  return std::ranges::any_of(entry.steps, [&](const OutboxStep& step) {
-    return !step.is_delete() && (step.is_held || !entry.set_aside.empty() || step.order < before);
-  });
-}
-
 StoreSource with_login_of(StoreSource source, const StoreSource& host) {
   source.address = host.address;
   source.password_file = host.password_file;
   source.ca_file = host.ca_file;
   return source;
+}
+
+bool is_denial_of_table(Bytes cause) {
+  return cause.ends_with("(SQLSTATE 42501)") || cause.ends_with("(error 1142)");
 }
 
 StoreFailure refusal_for(const Store& other, const std::string& cause) {
@@ -63,40 +59,41 @@ bool KeptRows::add_to(StepBatch& batch) {
   const std::vector<Deleter> deleters = deleters_of(batch);
   if (deleters.empty()) return true;
   for (MapWriter* map : writer_.maps) {
-    const auto reaches = [&](const Deleter& deleter) {
-      return writer_.queue.relations.reached[deleter.map->number][map->number];
-    };
-    if (map->usage().held.load() > 0 && std::ranges::any_of(deleters, reaches))
-      add_keys(batch, map->session.link(), map->number, 0);
+    Threat threat{map->number};
+    for (const auto& [deleting, order] : deleters) {
+      if (writer_.queue.relations.reached[deleting->number][map->number])
+        threat.last_delete = std::max(threat.last_delete, order);
+    }
+    if (threat.last_delete != 0) add_keys(batch, map->session.link(), threat);
   }
   const MapTablePointer maps = server_.maps.table();
   for (const StorePointer& other : server_.stores.all()) {
-    const MapNumber number = maps->find(other->name);
-    if (number == kNoMap || writer_.maps[number] != nullptr ||
-        server_.stores.outbox_of(number).held.load() == 0)
+    Threat threat{maps->find(other->name)};
+    if (threat.map == kNoMap || writer_.maps[threat.map] != nullptr ||
+        server_.stores.outbox_of(threat.map).keys.load() == 0)
       continue;
-    uint64_t last_delete = 0;
-    bool has_foreign_key = false;
-    for (const auto& [map, order] : deleters) {
-      const ForeignWaits waits = foreign_waits(map->store, *other);
-      if (waits.reaches) last_delete = std::max(last_delete, order);
-      has_foreign_key |= waits.has_foreign_key;
+    for (const auto& [deleting, order] : deleters) {
+      const ForeignWaits waits = foreign_waits(deleting->store, *other);
+      if (!waits.reaches) continue;
+      threat.last_delete = std::max(threat.last_delete, order);
+      threat.has_foreign_key |= waits.has_foreign_key;
+      threat.overtakes_all |= !waits.deletes && other->source.write == StoreWrite::kBehind;
     }
-    if (last_delete != 0 &&
-        !add_foreign(batch, *deleters[0].map, other, number, last_delete, has_foreign_key))
+    if (threat.last_delete != 0 && !add_foreign(batch, *deleters[0].map, other, threat))
       return false;
   }
   return true;
 }
 
 // A foreign key cascades with the rights of the table's owner. So a delete that has one is refused
-// if its login cannot check the rows. A trigger usually has the rights of the login.
+// if its login cannot check the rows. A trigger usually has the rights of the login. A map without
+// a catalog may be of another database, so there only a denied table counts.
 bool KeptRows::add_foreign(StepBatch& batch, MapWriter& host, const StorePointer& other,
-                           MapNumber number, uint64_t last_delete, bool has_foreign_key) {
+                           const Threat& threat) {
   Guest& guest = guest_of(other, host);
   auto& kept = batch.transaction.kept;
   const size_t others = kept.size();
-  add_keys(batch, guest.link, number, last_delete);
+  add_keys(batch, guest.link, threat);
   if (kept.size() == others) return true;
   check(guest);
   if (!guest.unreadable) return true;
@@ -105,11 +102,12 @@ bool KeptRows::add_foreign(StepBatch& batch, MapWriter& host, const StorePointer
     guest.checked_on = 0;
     return false;
   }
+  const std::string& cause = guest.unreadable->cause;
   if (guest.unreadable->kind == StoreFailure::Kind::kTryAgain) {  // The table is locked.
     batch.transaction.refusal = std::exchange(guest.unreadable, std::nullopt);
     guest.checked_on = 0;
-  } else if (has_foreign_key) {
-    batch.transaction.refusal = refusal_for(*other, guest.unreadable->cause);
+  } else if (other->catalog() != nullptr ? threat.has_foreign_key : is_denial_of_table(cause)) {
+    batch.transaction.refusal = refusal_for(*other, cause);
   }
   return true;
 }
@@ -144,16 +142,31 @@ void KeptRows::check(Guest& guest) {
   guest.checked_ms = now_ms;
 }
 
-void KeptRows::add_keys(StepBatch& batch, StoreLink& link, MapNumber map, uint64_t before) {
+// An earlier step counts even if it is not held. RETRY has just revived it, and the queue of its
+// writer may not have it yet. But this writer's own steps that are under way go first.
+bool KeptRows::is_threatened(const OutboxEntry& entry, const Threat& threat) const {
+  const bool is_own = writer_.maps[threat.map] != nullptr;
+  return entry.map == threat.map && std::ranges::any_of(entry.steps, [&](const OutboxStep& step) {
+           const bool is_overtaken =
+               step.order < threat.last_delete && !(is_own && step.is_under_way);
+           return !step.is_delete() && (step.is_held || !entry.set_aside.empty() || is_overtaken);
+         });
+}
+
+void KeptRows::add_keys(StepBatch& batch, StoreLink& link, const Threat& threat) {
+  if (!threat.overtakes_all && server_.stores.outbox_of(threat.map).held.load() == 0) return;
+  const auto add = [&](Bytes key, const OutboxEntry& entry) {
+    if (is_threatened(entry, threat)) batch.transaction.kept.emplace_back(&link, key);
+  };
   server_.stores.filled_outboxes().each([&](size_t index) {
     const Outbox& outbox = server_.shards[index]->outbox;
-    const auto add_held = [&] {
-      for (const Bytes key : outbox.held_keys()) {
-        const OutboxEntry& entry = *outbox.find(key);
-        if (entry.map == map && has_held_write(entry, before))
-          batch.transaction.kept.emplace_back(&link, key);
-      }
+    const auto add_all = [&] {
+      for (const auto& [key, entry] : outbox.entries()) add(key, entry);
     };
+    const auto add_held = [&] {
+      for (const Bytes key : outbox.held_keys()) add(key, *outbox.find(key));
+    };
+    if (threat.overtakes_all) return with_shard(server_, index, add_all, &writer_.stops);
     if (outbox.has_held_keys()) with_shard(server_, index, add_held, &writer_.stops);
   });
 }

@@ -1,6 +1,6 @@
-// A delete may overtake a write that is held: refused by the store, or outdated. Its batch then names
-// the rows of such writes, so that the store refuses a cascade that would destroy one (O15). That
-// also holds for the maps of other writers (O27). The batch's own session has to read their tables,
+// A delete may overtake a write that is held: refused by the store, or outdated. Its batch then
+// names the rows of such writes, so that the store refuses a cascade that would destroy one (O15).
+// That also holds for other writers' maps (O27). The batch's own session has to read their tables,
 // so it defines each of them as a guest, with its own login.
 //
 // Owner: the writer's thread.
@@ -36,11 +36,20 @@ class KeptRows {
     int64_t checked_ms = 0;
   };
 
-  bool add_foreign(StepBatch& batch, MapWriter& host, const StorePointer& other, MapNumber number,
-                   uint64_t last_delete, bool has_foreign_key);
+  // How the deletes of a batch may harm the writes of one map.
+  struct Threat {
+    MapNumber map;
+    uint64_t last_delete = 0;  // the order of the last one that can reach it; 0: none can
+    bool has_foreign_key = false;
+    bool overtakes_all = false;  // Its store is unreachable, so they wait for none of its writes.
+  };
+
+  bool add_foreign(StepBatch& batch, MapWriter& host, const StorePointer& other,
+                   const Threat& threat);
   Guest& guest_of(const StorePointer& other, const MapWriter& host);
   void check(Guest& guest);
-  void add_keys(StepBatch& batch, StoreLink& link, MapNumber map, uint64_t before);
+  bool is_threatened(const OutboxEntry& entry, const Threat& threat) const;
+  void add_keys(StepBatch& batch, StoreLink& link, const Threat& threat);
 
   WriterContext& writer_;
   Server& server_ = writer_.server;
