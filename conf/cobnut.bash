@@ -108,6 +108,8 @@ _cobnut_flags="
   --supervised
   --redis-version
   --dir
+  --keep-settings
+  --load-kept-settings
   --slowlog-log-slower-than
   --commandlog-execution-slower-than
   --slowlog-max-len
@@ -138,6 +140,7 @@ _cobnut_flags="
   --rdbcompression
   --rdbchecksum
   --stop-writes-on-bgsave-error
+  --warm-restart
   --appendonly
   --appendfsync
   --appenddirname
@@ -188,6 +191,7 @@ _cobnut_flags="
   --slave-read-only
   --replica-serve-stale-data
   --slave-serve-stale-data
+  --replica-refuses-empty-master
   --replica-priority
   --slave-priority
   --replica-announced
@@ -468,6 +472,8 @@ _cobnut() {
     --script-keys) words="all declared" ;;
     --daemonize) words="yes no" ;;
     --supervised) words="no auto systemd" ;;
+    --keep-settings) words="yes no" ;;
+    --load-kept-settings) words="yes no" ;;
     --slowlog-log-slower-than) words="10000" ;;
     --commandlog-execution-slower-than) words="10000" ;;
     --slowlog-max-len) words="128" ;;
@@ -523,6 +529,7 @@ _cobnut() {
     --slave-read-only) words="yes no" ;;
     --replica-serve-stale-data) words="yes no" ;;
     --slave-serve-stale-data) words="yes no" ;;
+    --replica-refuses-empty-master) words="yes no" ;;
     --replica-priority) words="100" ;;
     --slave-priority) words="100" ;;
     --replica-announced) words="yes no" ;;

@@ -40,15 +40,13 @@ std::string cause_of_gap(LiveHistory& live, const Status& written) {
 
 }  // namespace
 
-Archiver::Archiver(Server& server, aof::AofManager& log, aof::ChangeFeed& feed)
+Archiver::Archiver(Server& server, Options options, aof::AofManager& log, aof::ChangeFeed& feed)
     : server_(server),
       log_(log),
       feed_(feed),
-      options_(server.options.current()),
+      options_(std::move(options)),
       bucket_(open_bucket(options_)),
-      complete_ms_(monotonic_clock_ms()) {
-  server.archive = this;
-}
+      complete_ms_(monotonic_clock_ms()) {}
 
 // ---- main thread
 
@@ -94,7 +92,7 @@ void Archiver::begin_history_if_due() {
     const MutexLock lock(mutex_);
     live_ = next;
   }
-  post_with_all_shards(server_, [this, next] { next->begin(feed_); });
+  post_with_all_shards(server_, [&feed = feed_, next] { next->begin(feed); });
   thread_.wake();
 }
 
@@ -105,9 +103,10 @@ void Archiver::begin_stop() {
   thread_.wake();
 }
 
+bool Archiver::may_end() const { return live() == nullptr || monotonic_clock_ms() >= stop_by_ms_; }
+
 void Archiver::end() {
-  while (live() != nullptr && monotonic_clock_ms() < stop_by_ms_)
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  while (!may_end()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   thread_.request_stop();
   bucket_->cancel();
   thread_.stop();

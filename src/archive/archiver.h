@@ -16,9 +16,9 @@
 
 namespace cobnut::archive {
 
-class Archiver final : public Archive {
+class Archiver {
  public:
-  Archiver(Server& server, aof::AofManager& log, aof::ChangeFeed& feed);
+  Archiver(Server& server, Options options, aof::AofManager& log, aof::ChangeFeed& feed);
 
   // -- main thread
   // Starts the archive's thread. REQUIRES: the data are loaded.
@@ -27,13 +27,15 @@ class Archiver final : public Archive {
   void tick();
   // Ends the history after the last command. The rest of the log is sent while the server stops.
   void begin_stop();
+  bool may_end() const;  // Whether end() would not wait for that rest.
   // Waits until that rest is sent, but at most 10 seconds, and then stops the archive's thread.
   // REQUIRES: the log's thread still runs.
   void end();
 
-  // -- Archive
-  ArchiveStats stats() const override;
-  void note_demotion() override;
+  // -- any thread. The last two are those of Archive.
+  const Options& options() const { return options_; }
+  ArchiveStats stats() const;
+  void note_demotion();
 
  private:
   std::shared_ptr<LiveHistory> live() const;
@@ -45,7 +47,7 @@ class Archiver final : public Archive {
   Server& server_;
   aof::AofManager& log_;
   aof::ChangeFeed& feed_;
-  const Options options_;  // These are the options that the server has started with.
+  const Options options_;  // These are the options that it has begun with.
   const std::unique_ptr<Bucket> bucket_;
   Schedule schedule_;
   Health health_;

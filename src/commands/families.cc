@@ -69,6 +69,7 @@ constexpr CommandFamily kFamilies[] = {
     {&kConnectionCommands},
     {&kClientCommands},
     {&kIntrospectionCommands},
+    {&kConfigCommands},
     {&kServerCommands},
     {&kReplicationCommands},
     {&kClusterCommands},

@@ -110,6 +110,7 @@ extern const std::span<const CommandSpec> kConnectionCommands;
 extern const std::span<const CommandSpec> kClientCommands;
 extern const std::span<const CommandSpec> kIntrospectionCommands;
 extern const std::span<const CommandSpec> kServerCommands;
+extern const std::span<const CommandSpec> kConfigCommands;
 extern const std::span<const CommandSpec> kReplicationCommands;
 extern const std::span<const CommandSpec> kClusterCommands;
 extern const std::span<const CommandSpec> kAclCommands;

@@ -20,6 +20,9 @@ std::string check_absolute_path(std::string& text);
 // Whether a URL has a user or a query, either of which may hold a key. A path has none.
 bool url_may_hold_credentials(Bytes url);
 
+// CONFIG SET changes only some of these options, but CONFIG RELOAD changes all of them.
+inline bool is_archive_option(Bytes name) { return name.starts_with("archive-"); }
+
 // A server does not start like this. A member that only votes needs no AOF, so that it can share
 // the configuration of its group.
 bool archive_lacks_aof(const Options& options);

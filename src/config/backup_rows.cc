@@ -13,7 +13,7 @@ const Option kBackupRows[] = {
      .name = "backup-count",
      .field = &Options::backup_count,
      .max = kBackupsMax,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .ours = true,
      .doc =
          "Synchronous replicas in a cluster: how many replicas must have a write before it is "
@@ -23,7 +23,7 @@ const Option kBackupRows[] = {
      .field = &Options::min_backup_count,
      .min = -1,
      .max = kBackupsMax,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .ours = true,
      .doc =
          "Synchronous replicas that a master keeps waiting for when they are late or gone; 0: it "
@@ -33,21 +33,21 @@ const Option kBackupRows[] = {
      .name = "async-backup-count",
      .field = &Options::async_backup_count,
      .max = kBackupsMax,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .ours = true,
      .doc = "In a cluster: how many replicas a master should have beyond backup-count. No reply "
             "waits for them."},
     {.table = "backups",
      .name = "fail-on-indeterminate",
      .field = &Options::fail_on_indeterminate,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .ours = true,
      .doc = "After 5 seconds without confirmation from enough synchronous replicas, waiting "
             "replies become errors and writes are refused. Off: they are acknowledged without it."},
     {.table = "backups",
      .name = "pops-wait-for-backups",
      .field = &Options::pops_wait_for_backups,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .ours = true,
      .doc = "Whether the reply of a pop, such as BRPOP, waits until synchronous replicas have that "
             "pop. Set no for job queues: a failover then repeats a job instead of losing it."},
@@ -56,7 +56,7 @@ const Option kBackupRows[] = {
      .field = &Options::failover_after,
      .unit = OptionUnit::kMilliseconds,
      .max = INT_MAX,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .ours = true,
      .doc = "Milliseconds after which an election stops waiting for unreachable nodes, which may "
             "lose acknowledged writes; 0: never."},

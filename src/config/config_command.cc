@@ -20,7 +20,7 @@ namespace {
 // value that they have already, because tools write back all that CONFIG GET shows, except options
 // that Redis refuses.
 Bytes not_settable(const Options& options, const Option& option, Bytes value, bool may_guarded) {
-  if (!option.runtime) {
+  if (!option.is_settable()) {
     Options changed = options;
     const bool same = option.ours && !set_option_text(changed, option, value) &&
                       option_text(changed, option) == option_text(options, option);

@@ -413,7 +413,7 @@ TEST_CASE("second names, protected options, and values that stay as they are") {
     const ConfigPair same[] = {{name, each.second}};
     CAPTURE(name);
     CHECK(config_set(options, same, true).ok() ==
-          (find_option(name)->runtime || find_option(name)->ours));
+          (find_option(name)->is_settable() || find_option(name)->ours));
     CHECK(newly_without_effect(before, options, same).empty());
     CHECK(newly_without_effect(Options{}, options, same).empty());
   }

@@ -80,12 +80,13 @@ void read_config_file(const std::string& path, ConfigLoader& loader, const std::
     loader.fail_file(where + text.error());
 }
 
-void read_config_stdin(ConfigLoader& loader) {
-  Result<std::string> text = read_all(stdin, "cannot read the configuration from stdin: ");
-  if (text.ok())
-    read_config_text(*text, "stdin", loader);
-  else
-    loader.fail_file(text.error());
+void read_config_stdin(std::optional<std::string>& text, ConfigLoader& loader) {
+  if (!text) {
+    Result<std::string> read = read_all(stdin, "cannot read the configuration from stdin: ");
+    if (!read.ok()) return loader.fail_file(read.error());
+    text = std::move(*read);
+  }
+  read_config_text(*text, kStdinName, loader);
 }
 
 }  // namespace cobnut

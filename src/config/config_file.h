@@ -1,6 +1,7 @@
 // Configuration files of either syntax, and what files and flags have in common. One thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,9 @@ bool is_toml(const std::string& path, Bytes text);
 void read_config_file(const std::string& path, ConfigLoader& loader,
                       const std::string& where = "");  // "c.conf:3: include d.conf: "
 void read_config_text(Bytes text, const std::string& path, ConfigLoader& loader);
-void read_config_stdin(ConfigLoader& loader);
+// It reads standard input only if `text` is empty, and leaves it there.
+void read_config_stdin(std::optional<std::string>& text, ConfigLoader& loader);
+constexpr char kStdinName[] = "stdin";  // its path in messages and places
 
 // What a line of redis.conf or a flag says: a name and its values. `place` as in Setting.
 void read_arguments(const std::string& name, const std::vector<std::string>& values,

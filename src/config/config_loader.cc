@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "config/archive_checks.h"
+#include "config/durations.h"
 #include "config/failover_options.h"
 #include "config/map_fields.h"
 #include "config/option_checks.h"
@@ -104,6 +105,7 @@ void ConfigLoader::set(const Option& option, Bytes text, Setting written) {
   const std::string trap = trap_in(text);
   if (!trap.empty()) notes.push_back(written.message(trap));
   if (!names(option)) order_.push_back(&option);
+  places[name_of(option)] = written.place;
   // Each line that says something else than the default is told, not only the last.
   if (option_is_default(options, option))
     sources.clear();
@@ -112,6 +114,7 @@ void ConfigLoader::set(const Option& option, Bytes text, Setting written) {
 }
 
 bool ConfigLoader::define_map(Bytes name, const Setting& written) {
+  places[{SettingKind::kMap, std::string(name)}] = written.place;
   if (find_map(options, name) != nullptr) return true;
   Status allowed = check_map_name(name);
   if (allowed.ok() && options.maps.size() == kMapsMax)
@@ -141,6 +144,7 @@ bool ConfigLoader::set_in_map(Bytes name, Bytes field, Bytes text, const Setting
 }
 
 void ConfigLoader::rename(Bytes from, Bytes to, const Setting& written) {
+  renames.push_back(std::string(from).append(" ").append(to));
   if (!rename_command) return;
   const Status renamed = rename_command(from, to);
   if (!renamed.ok()) problems.push_back(written.message(renamed.error()));
@@ -174,6 +178,13 @@ void ConfigLoader::add_redis_save() {
 void ConfigLoader::add_group_defaults() {
   if (!names(*find_option("cluster-node-timeout")))
     options.cluster_node_timeout = kGroupNodeTimeoutMs;
+}
+
+Options ConfigLoader::options_with_defaults() const {
+  ConfigLoader copy = *this;
+  copy.add_redis_save();
+  if (options.has_failover_group()) copy.add_group_defaults();
+  return std::move(copy.options);
 }
 
 void ConfigLoader::finish() {
@@ -214,6 +225,10 @@ void ConfigLoader::check_combinations() {
   if (const Bytes name = backups_without_cluster(options);
       !name.empty() && !doubts.has_option({"cluster-enabled", "failover-peers"}))
     refuse(name, kBackupsNeedCluster);
+  if (options.keep_settings && options.has_failover_group() &&
+      options.cluster_secret_file.empty() && !doubts.has_option({"cluster-secret-file"}))
+    refuse("keep-settings",
+           "the members of a group share settings only with a cluster-secret-file");
   if (!options.aclfile.empty() && !users.empty()) {
     refuse("aclfile", "the configuration defines users too (" + users[0].written.where() +
                           "): keep them all in one place");
@@ -266,6 +281,12 @@ void ConfigLoader::note_without_effect() {
   }
   for (const auto& [reason, names] : groups)
     notes.push_back("no effect, because " + std::string(reason) + ": " + names);
+  if (*parse_duration_ms(options.warm_restart) > 0 &&
+      (options.appendonly || saves_dump(options_with_defaults()))) {
+    notes.emplace_back(
+        "warm-restart has no effect while a stop writes the AOF or dump.rdb, whose values also "
+        "return after a crash: set appendonly no and save \"\"");
+  }
 }
 
 std::string ConfigLoader::problem_text() const {

@@ -13,6 +13,7 @@
 #include "config/doubts.h"
 #include "config/option_table.h"
 #include "config/options.h"
+#include "config/settings.h"
 
 namespace cobnut {
 
@@ -43,6 +44,9 @@ struct UserSetting {
 struct ConfigLoader {
   Options options;
   std::vector<UserSetting> users;
+  std::map<SettingName, std::string>
+      places;                         // the Setting::place of each option's and map's last line
+  std::vector<std::string> renames;   // "FROM TO" for each rename-command
   std::vector<std::string> problems;  // "c.conf:3: port abc: must be ...", in the order found
   Doubts doubts;                      // what those problems have left unknown
   // Warnings about settings that may not do what their writer thinks.
@@ -72,6 +76,8 @@ struct ConfigLoader {
   void add_redis_save();
   // Sets the defaults that differ in a failover group. REQUIRES: all is read.
   void add_group_defaults();
+  // Returns the options so far, with the defaults of the two functions above.
+  Options options_with_defaults() const;
   // What only the whole can tell: values that are refused, and those without effect. The problems
   // stand in the order of reading.
   void finish();

@@ -350,8 +350,41 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   line.trial.password = loader.options.requirepass;
   loader.options.cluster_enabled = !is_group;  // These two are as on each node.
   loader.options.failover_peers = line.trial.failover_peers;
+  line.trial.needs_secret =
+      is_group && loader.options.keep_settings && loader.options.cluster_secret_file.empty();
+  if (line.trial.needs_secret) loader.options.cluster_secret_file = ClusterTrial::kSecretFile;
   loader.finish();
   if (!loader.problems.empty()) return Error{loader.problem_text()};
+  return line;
+}
+
+Result<CommandLine> read_configuration(CommandLine line, ArgvParser sorted, RenameCommand rename) {
+  ConfigLoader loader;
+  loader.directory = line.launch.directory;
+  loader.rename_command = std::move(rename);
+  loader.problems = std::move(sorted.problems);
+  take_archive_flags(sorted.flags, line, loader);
+  line.source.directory = loader.directory;
+  if (!sorted.file.empty()) {
+    line.source.path = loader.path(sorted.file);
+    read_config_file(sorted.file, loader);
+  }
+  line.file_options = loader.options_with_defaults();
+  line.file_users = loader.users;
+  if (sorted.from_stdin) read_config_stdin(line.launch.stdin_text, loader);
+  for (const Flag& flag : sorted.flags)
+    read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
+  loader.add_redis_save();
+  check_whole(loader, line.action);
+  for (const std::string& note : loader.notes) line.notes.push_back(printable(note));
+  if (!loader.problems.empty()) {
+    const bool all = line.action == Action::kCheckConfig && !line.notes.empty();
+    return Error{loader.problem_text() + (all ? "\n" + join(line.notes, "\n") : "")};
+  }
+  line.options = std::move(loader.options);
+  line.users = std::move(loader.users);
+  line.places = std::move(loader.places);
+  line.renames = std::move(loader.renames);
   return line;
 }
 
@@ -373,29 +406,24 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
       line.action != Action::kPrintSql)
     return line;
   if (std::ranges::any_of(sorted.flags, asks_for_trial)) return parse_trial(sorted);
-  ConfigLoader loader;
-  loader.directory = current_directory();
-  loader.rename_command = std::move(rename);
-  loader.problems = std::move(sorted.problems);
-  take_archive_flags(sorted.flags, line, loader);
-  line.source.directory = loader.directory;
+  line.launch = {{argv.begin(), argv.end()}, current_directory()};
+  return read_configuration(std::move(line), std::move(sorted), std::move(rename));
+}
+
+// The server has changed into `dir`, so the file needs its absolute name.
+Result<CommandLine> parse_again(const Launch& launch, RenameCommand rename) {
+  std::vector<const char*> argv;
+  argv.reserve(launch.arguments.size());
+  for (const std::string& argument : launch.arguments) argv.push_back(argument.c_str());
+  ArgvParser sorted;
+  sorted.sort(argv);
   if (!sorted.file.empty()) {
-    line.source.path = loader.path(sorted.file);
-    read_config_file(sorted.file, loader);
+    sorted.file = std::filesystem::path(launch.directory) / sorted.file;
+    struct stat about {};
+    if (stat(sorted.file.c_str(), &about) == 0 && !S_ISREG(about.st_mode))
+      return Error{printable(sorted.file) + " is no regular file, so it cannot be read again"};
   }
-  if (sorted.from_stdin) read_config_stdin(loader);
-  for (const Flag& flag : sorted.flags)
-    read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
-  loader.add_redis_save();
-  check_whole(loader, line.action);
-  for (const std::string& note : loader.notes) line.notes.push_back(printable(note));
-  if (!loader.problems.empty()) {
-    const bool all = line.action == Action::kCheckConfig && !line.notes.empty();
-    return Error{loader.problem_text() + (all ? "\n" + join(line.notes, "\n") : "")};
-  }
-  line.options = std::move(loader.options);
-  line.users = std::move(loader.users);
-  return line;
+  return read_configuration({.launch = launch}, std::move(sorted), std::move(rename));
 }
 
 }  // namespace cobnut

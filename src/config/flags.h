@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -21,6 +23,7 @@ namespace cobnut {
 struct ClusterTrial {
   static constexpr int64_t kNodesMax = 100;
   static constexpr int64_t kBusPortAbove = 10000;  // a node's bus port, above its client port
+  static constexpr char kSecretFile[] = "cluster-secret";  // beside the directories of the nodes
 
   int64_t masters = 0;
   int64_t replicas = 0;  // number of replicas per master
@@ -33,10 +36,18 @@ struct ClusterTrial {
   std::string password;        // requirepass, with which the nodes also log in to each other
   std::string failover_peers;  // It is set exactly for --try-failover.
   std::string master_name;     // sentinel-master-name
+  bool needs_secret = false;   // The members share their settings, and no flag names a secret.
 
   bool is_group() const { return !failover_peers.empty(); }
   int64_t nodes() const { return masters * (1 + replicas); }
   int64_t client_ports() const { return nodes() * (is_group() ? 3 : 1); }
+};
+
+// How the program was started. That suffices to read its configuration again.
+struct Launch {
+  std::vector<std::string> arguments;
+  std::string directory;  // the working directory then
+  std::optional<std::string> stdin_text;
 };
 
 struct CommandLine {
@@ -68,6 +79,13 @@ struct CommandLine {
   Options options;
   std::vector<UserSetting> users;
   ConfigSource source;  // the file, and where the program was started
+  Launch launch;
+  // These two are as in ConfigLoader.
+  std::map<SettingName, std::string> places;
+  std::vector<std::string> renames;
+  // What the files say without standard input and flags.
+  Options file_options;
+  std::vector<UserSetting> file_users;
   // Printable warnings about settings that may not do what their writer thinks.
   std::vector<std::string> notes;
 };
@@ -76,6 +94,8 @@ struct CommandLine {
 // line per problem, and with --check-config one per note.
 Result<CommandLine> parse_command_line(std::span<const char* const> argv,
                                        RenameCommand rename = nullptr);
+// Reads the files of a running server anew.
+Result<CommandLine> parse_again(const Launch& launch, RenameCommand rename);
 
 struct ActionFlag {
   Bytes flag;

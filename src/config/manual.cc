@@ -64,9 +64,11 @@ std::string option_table_row(const Option& option) {
   const bool is_bounded = option.is_number() && option.max < uint64_t{INT32_MAX};
   if (is_bounded || !option.names.empty()) doc += " Value: " + option_allowed(option) + ".";
   if (!option.alias.empty()) doc += " Alias: " + markdown_code(option.alias) + ".";
-  const Bytes settable = option.guarded ? "protected" : "yes";
-  return markdown_row({markdown_code(option.name), default_cell(default_text(option)),
-                       option.runtime ? settable : "no", doc});
+  constexpr Bytes kSettable[] = {"no", "never kept", "yes", "shared"};  // by Runtime
+  const Bytes settable =
+      option.guarded ? "protected" : kSettable[static_cast<size_t>(option.runtime)];
+  return markdown_row(
+      {markdown_code(option.name), default_cell(default_text(option)), settable, doc});
 }
 
 }  // namespace

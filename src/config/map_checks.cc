@@ -178,6 +178,12 @@ Status check_maps(const Options& options) {
 
 std::vector<std::string> map_warnings(const Options& options) {
   std::vector<std::string> warnings = tier_warnings(options);
+  if (options.has_failover_group() && options.maxmemory > 0 &&
+      options.maxmemory_policy.starts_with("allkeys-")) {
+    warnings.push_back("maxmemory-policy " + options.maxmemory_policy +
+                       " lets this failover group evict keys without a TTL, such as jobs: set "
+                       "noeviction, and give the keys of caches a map with an eviction of its own");
+  }
   uint64_t limits = 0;  // their sum, up to maxmemory
   for (const MapDefinition& map : options.maps) {
     add_warnings(map, options, warnings);

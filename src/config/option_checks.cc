@@ -295,4 +295,13 @@ std::string maxmemory_warning(const Options& options, uint64_t used_bytes) {
          " are used: " + (evicts ? "keys are evicted" : "commands that need memory get an error");
 }
 
+bool saves_dump(const Options& options) {
+  const auto saves = [](Bytes flags) {
+    return std::ranges::any_of(split_words(flags),
+                               [](Bytes word) { return equal_ignore_case(word, "save"); });
+  };
+  return !options.save.empty() || saves(options.shutdown_on_sigterm) ||
+         saves(options.shutdown_on_sigint);
+}
+
 }  // namespace cobnut

@@ -64,4 +64,7 @@ std::string check_shutdown_words(std::string& text);
 std::string maxmemory_warning(const Options& options);
 std::string maxmemory_warning(const Options& options, uint64_t used_bytes);
 
+// Whether save points or a stop by a signal write dump.rdb.
+bool saves_dump(const Options& options);
+
 }  // namespace cobnut

@@ -51,6 +51,7 @@ std::span<const Option> option_table() {
     all.insert(std::ranges::find(all, "memory", &Option::table), type_rows().begin(),
                type_rows().end());
     add_topic(all, "memory", tier_rows());
+    add_topic(all, "process", settings_rows());
     add_topic(all, "security", user_rows());
     add_topic(all, "replication", replication_rows());
     add_topic(all, "failover", failover_rows());

@@ -55,6 +55,14 @@ using OptionField =
 // How a number is written, beyond its field's type.
 enum class OptionUnit : uint8_t { kNone, kSeconds, kMilliseconds, kMicroseconds, kMemory, kOctal };
 
+// Whether CONFIG SET may change an option, and what keep-settings does with such a change.
+enum class Runtime : uint8_t {
+  kNo,
+  kUnkept,  // The change ends with the process.
+  kLocal,   // It is kept. It belongs to this machine, as addresses, paths and sizes of memory do.
+  kShared,  // It is kept, and reaches all members of a failover group.
+};
+
 struct Option {
   Bytes table;  // the TOML table that holds the option
   Bytes name;   // TOML key, redis.conf name, flag without its dashes
@@ -68,7 +76,7 @@ struct Option {
   int64_t Options::*percent = nullptr;
   bool power_of_two = false;     // a size must be a power of two
   std::span<const Bytes> names;  // the allowed values of an enum, or of a text with fixed choices
-  bool runtime = false;          // CONFIG SET may change it
+  Runtime runtime = Runtime::kNo;
   bool ours = false;     // redis-server has no such option: CONFIG SET takes the value that it has
   bool guarded = false;  // only where enable-protected-configs allows it
   bool secret = false;   // never shown in messages and logs
@@ -83,6 +91,7 @@ struct Option {
   std::string (*check)(std::string& text) = nullptr;
   Bytes doc;  // one line
 
+  bool is_settable() const { return runtime != Runtime::kNo; }
   bool is_list() const {
     return std::holds_alternative<std::vector<std::string> Options::*>(field);
   }
@@ -111,6 +120,7 @@ std::span<const Option> tier_rows();
 std::span<const Option> persistence_rows();
 std::span<const Option> archive_rows();
 std::span<const Option> backup_rows();
+std::span<const Option> settings_rows();
 std::span<const Option> user_rows();
 std::span<const Option> replication_rows();
 std::span<const Option> cluster_rows();

@@ -158,9 +158,10 @@ struct Options {
   bool rdbcompression = true;
   bool rdbchecksum = true;
   bool stop_writes_on_bgsave_error = true;
-  int64_t key_load_delay = 0;      // us for each key; negative: one for so many keys
-  int64_t rdb_key_save_delay = 0;  // the same
-  bool appendonly = false;         // the AOF
+  int64_t key_load_delay = 0;         // us for each key; negative: one for so many keys
+  int64_t rdb_key_save_delay = 0;     // the same
+  std::string warm_restart = "none";  // durations.h
+  bool appendonly = false;            // the AOF
   AppendFsync appendfsync = AppendFsync::kEverysec;
   uint64_t auto_aof_rewrite_min_size = 64 << 20;  // bytes
   int64_t auto_aof_rewrite_percentage = 100;      // 0: never
@@ -199,6 +200,7 @@ struct Options {
   bool import_mode = false;
   bool replica_read_only = true;
   bool replica_serve_stale_data = true;
+  bool replica_refuses_empty_master = false;
   int64_t replica_priority = 100;  // for Sentinel; 0: never a master
   bool replica_announced = true;
   std::string replica_announce_ip;    // empty: that of the connection
@@ -263,6 +265,8 @@ struct Options {
   std::string pidfile;  // empty: none, unless daemonize
   std::string redis_version = kDefaultRedisVersion;
   Supervised supervised = Supervised::kNo;
+  bool keep_settings = false;
+  bool load_kept_settings = true;
   std::string dir;  // working directory; empty: where it was started. Absolute once it runs
 
   // monitoring

@@ -2,11 +2,17 @@
 #include <array>
 #include <climits>
 
+#include "config/durations.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
 
 namespace cobnut {
 namespace {
+
+std::string check_warm_restart(std::string& text) {
+  return parse_duration_ms(text, 365 * kDayMs) ? ""
+                                               : "argument must be a duration such as 5m, or none";
+}
 
 constexpr std::array<Bytes, 3> kFsync = {"everysec", "always", "no"};
 constexpr std::array<Bytes, 3> kLogCorrupt = {"stop", "cut", "skip"};
@@ -15,7 +21,7 @@ const Option kPersistenceTable[] = {
     {.table = "persistence",
      .name = "save",
      .field = &Options::save,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .is_multi_arg = true,
      .check = check_save,
      .doc =
@@ -25,7 +31,7 @@ const Option kPersistenceTable[] = {
     {.table = "persistence",
      .name = "dbfilename",
      .field = &Options::dbfilename,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .guarded = true,
      .check = check_dbfilename,
      .doc = "The RDB snapshot file in dir. It is read at startup if it exists. Empty: none, and "
@@ -33,7 +39,7 @@ const Option kPersistenceTable[] = {
     {.table = "persistence",
      .name = "rdbcompression",
      .field = &Options::rdbcompression,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .doc = "Compress long strings in the RDB file."},
     {.table = "persistence",
      .name = "rdbchecksum",
@@ -42,28 +48,36 @@ const Option kPersistenceTable[] = {
     {.table = "persistence",
      .name = "stop-writes-on-bgsave-error",
      .field = &Options::stop_writes_on_bgsave_error,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .doc = "Refuse writes while the last save has failed and there are save points."},
     {.table = "persistence",
      .name = "key-load-delay",
      .field = &Options::key_load_delay,
      .min = INT_MIN,
      .max = INT_MAX,
-     .runtime = true,
+     .runtime = Runtime::kUnkept,
      .hidden = true,
      .doc = "For tests: the start waits this many microseconds before each key; negative: one "
             "microsecond for this many keys."},
     {.table = "persistence",
+     .name = "warm-restart",
+     .field = &Options::warm_restart,
+     .runtime = Runtime::kLocal,
+     .ours = true,
+     .check = check_warm_restart,
+     .doc = "Without the AOF, a graceful stop leaves the keys for one start within this time, such "
+            "as 5m; none: it does not."},
+    {.table = "persistence",
      .name = "appendonly",
      .field = &Options::appendonly,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .doc = "Keep every change on disk. It goes to the append-only log (AOF), the directory `log` "
             "in dir, which is read at startup."},
     {.table = "persistence",
      .name = "appendfsync",
      .field = enum_field<&Options::appendfsync>(),
      .names = kFsync,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .doc =
          "When changes are synced to the disk: everysec: a power cut costs about a second; always: "
          "replies wait for it; no: after every 8 MB."},
@@ -82,19 +96,19 @@ const Option kPersistenceTable[] = {
      .name = "auto-aof-rewrite-min-size",
      .field = &Options::auto_aof_rewrite_min_size,
      .unit = OptionUnit::kMemory,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .doc = "The AOF is compacted automatically only when it has at least this size."},
     {.table = "persistence",
      .name = "auto-aof-rewrite-percentage",
      .field = &Options::auto_aof_rewrite_percentage,
      .max = INT_MAX,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .doc = "The AOF is compacted when it exceeds its live data by this percentage; 0: only by "
             "BGREWRITEAOF."},
     {.table = "persistence",
      .name = "aof-load-truncated",
      .field = &Options::aof_load_truncated,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .doc =
          "Start even if the AOF is truncated, as after a power cut, and drop its incomplete end."},
     {.table = "persistence",
@@ -108,7 +122,7 @@ const Option kPersistenceTable[] = {
      .name = "min-free-disk",
      .field = &Options::min_free_disk,
      .unit = OptionUnit::kMemory,
-     .runtime = true,
+     .runtime = Runtime::kLocal,
      .ours = true,
      .doc =
          "With less free space on the disk of the AOF, commands that need space are refused. "

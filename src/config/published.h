@@ -39,8 +39,8 @@ class PublishedOptions {
   void quiet(size_t index) { seen_[index].version.store(UINT64_MAX, std::memory_order_release); }
 
   // The readers that are no loops: the last ones. One thread at a time is each of them.
-  enum class Other : uint8_t { kMain, kReplication, kSync, kHttp, kBus };
-  static constexpr size_t kOthers = 5;
+  enum class Other : uint8_t { kMain, kReplication, kSync, kHttp, kBus, kSettings };
+  static constexpr size_t kOthers = 6;
   size_t index_of(Other reader) const {
     return seen_.size() - kOthers + static_cast<size_t>(reader);
   }

@@ -37,7 +37,7 @@ void wrap(std::string& out, Bytes prefix, Bytes text) {
 std::string allowed_and_when(const Option& option) {
   std::string text = option.is_bool() ? "true or false" : option_allowed(option);
   text[0] = static_cast<char>(text[0] >= 'a' && text[0] <= 'z' ? text[0] - 'a' + 'A' : text[0]);
-  return text + ". " + (option.runtime ? "CONFIG SET may change it." : "Read at start only.");
+  return text + ". " + (option.is_settable() ? "CONFIG SET may change it." : "Read at start only.");
 }
 
 std::string padded(std::string flag) {

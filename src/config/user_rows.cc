@@ -19,12 +19,12 @@ constexpr Option kUserRows[] = {
      .name = "acl-pubsub-default",
      .field = enum_field<&Options::acl_pubsub_default>(),
      .names = kNewChannels,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .doc = "Whether a new user may use all channels, or none."},
     {.table = "redis",
      .name = "acllog-max-len",
      .field = &Options::acllog_max_len,
-     .runtime = true,
+     .runtime = Runtime::kShared,
      .doc = "Entries that ACL LOG keeps."},
 };
 

@@ -35,4 +35,17 @@ void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifi
   Call(server, request, client, {now_ms, nullptr, effects}, nothing).run(CallSite::kReplay);
 }
 
+size_t drop_keys_if(Shard& shard, const std::function<bool(Bytes key)>& goes) {
+  std::vector<std::string> names;
+  shard.keyspace.reader(0).for_each([&](Bytes key, const Entry&) {
+    if (goes(key)) names.emplace_back(key);
+  });
+  for (const std::string& name : names) {
+    const Key key(name);
+    if (const Found found = shard.keyspace.peek(0, key))
+      shard.keyspace.remove(0, key, found, Event::kEvicted);
+  }
+  return names.size();
+}
+
 }  // namespace cobnut

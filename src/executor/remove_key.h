@@ -2,6 +2,9 @@
 // it. A running save, the AOF and replicas see the removal as a DEL.
 #pragma once
 
+#include <cstddef>
+#include <functional>
+
 #include "base/hash.h"
 
 namespace cobnut {
@@ -9,6 +12,7 @@ namespace cobnut {
 struct CommandSpec;
 class Effects;
 struct Server;
+struct Shard;
 
 enum class Notifies : bool { kNo, kYes };  // whether a keyspace notification is sent
 
@@ -16,6 +20,10 @@ enum class Notifies : bool { kNo, kYes };  // whether a keyspace notification is
 // REQUIRES: the key's shard is held, and `effects` records its changes. `effects` is nullptr if
 // changes are not being recorded.
 void remove_key(Server& server, int db, const Key& key, Effects* effects, Notifies notifies);
+
+// Removes the keys of database 0 that `goes` names, as eviction does, and returns how many.
+// REQUIRES: the shard is held.
+size_t drop_keys_if(Shard& shard, const std::function<bool(Bytes key)>& goes);
 
 // Returns the CommandSpec of an internal single-key DEL that writes no reply. rename-command does
 // not affect it.

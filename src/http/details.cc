@@ -11,6 +11,7 @@
 #include "search/schema/create.h"
 #include "search/schema/keywords.h"
 #include "search_service/indexes.h"
+#include "settings/origins.h"
 
 namespace cobnut::http {
 namespace {
@@ -75,6 +76,19 @@ Json map_details_json(Server& server, const Sampler& sampler, const acl::User& u
   const bool may_see = server.users.may_run(user, {"map.get"});
   return Json::object({{"id", sampler.id_of_map(stats->name)},
                        {"settings", may_see ? map_settings_json(*map) : Json()}});
+}
+
+Json settings_json(Server& server, const acl::User& user) {
+  constexpr size_t kValueBytesMax = 2000;
+  const auto convert = [](const SettingOrigin& each) {
+    return Json::object({{"kind", name_of(each.name.kind)},
+                         {"name", each.name.name},
+                         {"value", Json::long_text(each.value, kValueBytesMax)},
+                         {"origin", each.origin},
+                         {"problem", each.problem}});
+  };
+  return Json::object({{"keeps", server.options.current().keep_settings},
+                       {"settings", Json::array(origins_of_settings(server, user), convert)}});
 }
 
 Json index_details_json(Server& server, const Sampler& sampler, const acl::User& user, Bytes name) {

@@ -14,4 +14,7 @@ namespace cobnut::http {
 Json map_details_json(Server& server, const Sampler& sampler, const acl::User& user, Bytes name);
 Json index_details_json(Server& server, const Sampler& sampler, const acl::User& user, Bytes name);
 
+// Each setting that is not a default, as far as the user may see it. It has no secret.
+Json settings_json(Server& server, const acl::User& user);
+
 }  // namespace cobnut::http

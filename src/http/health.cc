@@ -53,6 +53,8 @@ const char* status_of(Readiness readiness) {
       return "no-majority";
     case Readiness::kBlockedPort:
       return "blocked-port";
+    case Readiness::kUnapplied:
+      return "unapplied-settings";
     case Readiness::kVoteOnly:
       return "vote-only";
     case Readiness::kReady:
@@ -95,6 +97,7 @@ Readiness readiness_of(const Server& server) {
   if (group != nullptr && group->view()->state == GroupView::State::kNoMajority)
     return Readiness::kNoMajority;
   if (group != nullptr && group->view()->has_blocked_port) return Readiness::kBlockedPort;
+  if (group != nullptr && server.settings.unapplied.load() > 0) return Readiness::kUnapplied;
   if (awaits_first_sync(server, stats)) return Readiness::kSyncing;
   return server.cluster.has_bus() ? readiness_in_cluster(server.cluster.readiness.load())
                                   : Readiness::kReady;

@@ -42,6 +42,7 @@ enum class Readiness : uint8_t {
   kIndexing,     // only for the strict probe: searches still wait for a backfill
   kNoMajority,   // a member of a failover group that is cut off
   kBlockedPort,  // see GroupView::has_blocked_port
+  kUnapplied,    // a member of a failover group that cannot apply some kept setting
   kVoteOnly,     // only for the probe for reads: a member that holds no keys
 };
 

@@ -129,7 +129,8 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
   };
   if (name == "now.json") {
     const Diagnosis diagnosis =
-        diagnose_server(server_, sampler_.stats(), history_, watch_, clients_);
+        diagnose_server(server_, sampler_.stats(), history_, watch_, clients_,
+                        survey_.find_difference(sampler_.stats(), monotonic_clock_ms()));
     const Json now =
         now_json(server_, sampler_.stats(), history_, diagnosis, client_loads_, parameter("view"));
     return {.body = now.text(), .type = kJson};
@@ -144,6 +145,7 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
                                   : map_samples_json(samples, serial, parse_uint(map).value_or(0));
     return {.body = json.text(), .type = kJson};
   }
+  if (name == "settings.json") return {.body = settings_json(server_, *user).text(), .type = kJson};
   if (name == "map.json" || name == "index.json") {
     const auto details = name == "map.json" ? map_details_json : index_details_json;
     return {.body = details(server_, sampler_, *user, parameter("name")).text(), .type = kJson};

@@ -12,8 +12,6 @@ class MapDigestCheck {
   void tick();
 
  private:
-  void publish(const std::string& digest);
-
   Server& server_;
   bool has_warned_ = false;
 };

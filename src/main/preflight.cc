@@ -17,6 +17,7 @@
 #include "cluster/runtime/nodes_file.h"
 #include "config/config_command.h"
 #include "config/config_file.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/secret_file.h"
 #include "io/sockets.h"
@@ -25,6 +26,7 @@
 #include "main/loop_count.h"
 #include "net/tls_reloader.h"
 #include "persist/aof/files/log_backup.h"
+#include "settings/ledger.h"
 #include "tier/disk.h"
 
 namespace cobnut {
@@ -145,16 +147,11 @@ Status try_log_directory(const Options& options) {
 
 // A save writes a temporary file in dir, and renames it.
 Status try_dump_directory(const Options& options) {
-  const auto saves = [](Bytes flags) {
-    return std::ranges::any_of(split_words(flags),
-                               [](Bytes word) { return equal_ignore_case(word, "save"); });
-  };
-  if (options.save.empty() && !saves(options.shutdown_on_sigterm) &&
-      !saves(options.shutdown_on_sigint))
-    return Ok{};
+  if (!saves_dump(options) && options.warm_restart == Options().warm_restart) return Ok{};
   const int error = error_of_creating_in(options.dir);
   if (error == 0) return Ok{};
-  return Error{"save: cannot write to " + options.dir + ": " + strerror(error)};
+  const std::string option = saves_dump(options) ? "save" : "warm-restart";
+  return Error{option + ": cannot write to " + options.dir + ": " + strerror(error)};
 }
 
 // The free space is not checked, since a server that runs has reserved its own file there.
@@ -194,7 +191,7 @@ PreflightReport run_preflight_checks(Options options) {
   for (const auto step :
        {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket, try_tls,
         check_secret_options, try_nodes_file, try_log_directory, try_dump_directory,
-        try_tier_directory, try_unfinished_restore, try_archive}) {
+        try_tier_directory, try_unfinished_restore, try_archive, check_kept_settings}) {
     if (const Status tried = step(options); !tried.ok()) add(tried.error());
   }
   if (const auto warning = tier::file_system_warning(options.tier_dir))

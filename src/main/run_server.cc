@@ -30,25 +30,17 @@
 #include <optional>
 #include <thread>
 
-#include "archive/archiver.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/version.h"
-#include "cluster/key_migration/key_migrator.h"
 #include "cluster/key_migration/slot_control.h"
-#include "cluster/runtime/bus_thread.h"
 #include "cluster/runtime/nodes_file.h"
 #include "command_api/table.h"
 #include "config/config_command.h"
-#include "config/failover_options.h"
 #include "config/log_options.h"
-#include "config/option_checks.h"
 #include "config/secret_file.h"
-#include "config/seeds.h"
 #include "executor/locks/shard_guard.h"
-#include "executor/tier/tier_collector.h"
-#include "http/http_port.h"
 #include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/maps/shard_maps.h"
 #include "main/crash_report.h"
@@ -59,60 +51,25 @@
 #include "main/memory_limit_check.h"
 #include "main/memory_trimmer.h"
 #include "main/prepare_shards.h"
+#include "main/services.h"
 #include "main/shutdown.h"
 #include "main/signals.h"
 #include "main/start_files.h"
 #include "main/stop_command.h"
 #include "memory/size_classes.h"
-#include "net/acceptor.h"
 #include "net/loop_thread.h"
-#include "net/master_port/master_port.h"
-#include "net/tls_reloader.h"
-#include "persist/aof/aof_manager.h"
-#include "persist/change_feed.h"
-#include "persist/snapshot/dump_saver.h"
-#include "replication/replicator.h"
+#include "persist/snapshot/warm_snapshot.h"
 #include "script/function_store.h"
 #include "script/script_running.h"
 #include "script/script_store.h"
-#include "sentinel/sentinel_port.h"
 #include "server_state/client_dismissal.h"
 #include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
+#include "settings/keeper.h"
 
 namespace cobnut {
 namespace {
-
-// The services that run beside the loops.
-struct Services {
-  explicit Services(Server& server)
-      : tls(server.tls),
-        saver(server),
-        feed(server),
-        keeper(server, feed),
-        replicator(server, feed, saver),
-        migrator(server),
-        sentinel(server),
-        http(server) {
-    if (server.tier != nullptr) tier_collector.emplace(server);
-    if (!server.options.current().archive_url.empty()) archiver.emplace(server, keeper, feed);
-  }
-
-  std::optional<TierCollector> tier_collector;
-  TlsReloader tls;
-  DumpSaver saver;
-  aof::ChangeFeed feed;
-  aof::AofManager keeper;
-  std::optional<archive::Archiver> archiver;
-  replication::Replicator replicator;
-  KeyMigrator migrator;
-  std::unique_ptr<cluster::BusThread> bus;  // nullptr unless there is a cluster or a failover group
-  // The threads of these two read the bus's FailoverGroup, so they end before it is freed.
-  std::unique_ptr<master_port::MasterPort> master_port;  // nullptr: there is none
-  sentinel::SentinelPort sentinel;
-  http::HttpPort http;
-};
 
 // What a start builds around the Server. The threads of stores run by then, and use these parts.
 // So they end before any part is freed, at whichever step the start fails (O22).
@@ -149,68 +106,6 @@ void explain_threads(const Options& options, size_t threads, size_t cpus) {
                "threads=%zu is more than the %zu CPUs available: a thread that is preempted while "
                "it holds a lock stripe blocks the others",
                threads, cpus);
-}
-
-// The error is the reply to CONFIG SET.
-Status move_client_ports(const Options& before, const Options& after, Acceptor& acceptor) {
-  const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
-  if (!port_moves && after.bind == before.bind) return Ok{};
-  const Status moved = acceptor.move(after);
-  if (moved.ok()) return Ok{};
-  log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
-  const Bytes port = after.port != before.port ? "port" : "tls-port";
-  return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
-                    : config_set_failed("bind", "Failed to bind to specified addresses.");
-}
-
-// A port that cannot follow the new `bind` keeps its addresses, and does not fail CONFIG SET.
-void move_other_ports(const Options& options, Services& services) {
-  const auto warn_of = [](const char* port, const Status& moved) {
-    if (moved.ok()) return;
-    log::warning("server", "%s keeps its old addresses: %s", port, moved.error().c_str());
-  };
-  if (services.master_port) warn_of("master-port", services.master_port->follow_bind(options));
-  warn_of("sentinel-port", services.sentinel.follow_bind(options));
-  if (services.bus != nullptr) warn_of("cluster-port", services.bus->follow_bind(options));
-}
-
-// What CONFIG SET asks of the process (Server::apply).
-Status apply_options(const Options& before, const Options& after, Acceptor& acceptor,
-                     Services& services, size_t threads) {
-  AppendOnlyLog& aof = services.keeper;
-  if (const auto problems = failover_problems(before, after); !problems.empty())
-    return config_set_failed(problems[0].option, problems[0].why);
-  if (const Bytes name = backups_without_cluster(after); !name.empty())
-    return config_set_failed(name, kBackupsNeedCluster);
-  if (!after.cluster_seeds.empty() && !after.cluster_enabled)
-    return config_set_failed("cluster-seeds", kSeedsNeedCluster);
-  RETURN_IF_ERROR(check_new_secret_options(before, after));
-  if (after.maxclients > before.maxclients) {
-    const int64_t room = room_for_clients(after, threads);
-    if (room < after.maxclients) {
-      return config_set_failed("maxclients",
-                               "The operating system is not able to handle the specified number of "
-                               "clients, try with " +
-                                   std::to_string(room));
-    }
-  }
-  if (const Status loaded = services.tls.follow(after); !loaded.ok())
-    return Error{"ERR CONFIG SET failed - Unable to update TLS configuration: " + loaded.error()};
-  if (Status followed = aof.follow(before, after); !followed.ok()) {
-    services.tls.undo();
-    return followed;
-  }
-  if (Status moved = move_client_ports(before, after, acceptor); !moved.ok()) {
-    static_cast<void>(aof.follow(after, before));
-    services.tls.undo();
-    return moved;
-  }
-  if (after.bind != before.bind) move_other_ports(after, services);
-  services.replicator.follow_options(after);
-  if (services.master_port) services.master_port->follow_options(after);
-  services.sentinel.follow_options(after);
-  if (services.bus != nullptr) services.bus->follow_options(after);
-  return Ok{};
 }
 
 // A log collector then reads the output, often with stderr mixed in. It expects no plain text.
@@ -264,7 +159,7 @@ int fail_start(const Options& options, const std::string& reason) {
 }
 
 // Applies the options that come before anything is built. False: stderr has the error.
-bool prepare_process(const CommandLine& line, const Options& options, Daemon& daemon) {
+bool prepare_process(const Options& options, std::span<const std::string> notes, Daemon& daemon) {
   set_redis_version(options.redis_version);
   set_min_block_bytes(options.memory_min_block_size);
   if (options.syslog_enabled) log::use_syslog(options.syslog_ident, options.syslog_facility);
@@ -275,7 +170,7 @@ bool prepare_process(const CommandLine& line, const Options& options, Daemon& da
     return false;
   }
   install_crash_report();
-  for (const std::string& note : line.notes) log::warning("config", "%s", note.c_str());
+  for (const std::string& note : notes) log::warning("config", "%s", note.c_str());
   return true;
 }
 
@@ -292,7 +187,7 @@ class ServerCron {
   void tick() {
     services_.saver.tick();
     services_.keeper.tick();
-    if (services_.archiver) services_.archiver->tick();
+    services_.archiver.tick();
     services_.tls.tick();
     if (services_.bus != nullptr) services_.bus->secret()->tick();
     if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
@@ -304,6 +199,7 @@ class ServerCron {
     memory_limit_.tick();
     flush_log().tick();
     maps_.tick();
+    server_.settings.keeper->tick();
     server_.compression.tick();
     publish_layout_memory();
     server_.search->tick();
@@ -311,6 +207,8 @@ class ServerCron {
     server_.stores.tick();
     server_.stores.save_tenure();
   }
+
+  void note_hangup() const { server_.settings.keeper->warn_of_edits(); }
 
  private:
   // The layouts of hashes belong to no shard, but count for maxmemory.
@@ -333,7 +231,7 @@ Shutdown::Outcome serve_until_stop(const sigset_t& signals, ServerCron& cron, Sh
   constexpr int64_t kTickNs = 100'000'000;
   for (;;) {
     int signal = 0;
-    while ((signal = next_stop(signals, kTickNs)) == 0) cron.tick();
+    while ((signal = next_stop(signals, kTickNs, [&] { cron.note_hangup(); })) == 0) cron.tick();
     if (master_port != nullptr) master_port->expect_stop(true);
     const Shutdown::Outcome outcome = shutdown.attempt(signal);
     if (outcome != Shutdown::Outcome::kGoesOn) {
@@ -374,12 +272,13 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   acceptor.wait_closed();  // it hands sockets to the others
   for (size_t i = 1; i < loops.size(); i++) loops[i]->begin_stop();
   await_stopped(loops, INT64_MAX);
-  if (services.archiver) services.archiver->begin_stop();
+  services.archiver.begin_stop();
   if (services.bus != nullptr) services.bus->stop(shutdown.has_stored_all());
   if (server.lifecycle.has_data()) server.stores.save_tenure();
   server.search->stop();
   server.stores.stop();
   shutdown.finish();
+  server.settings.keeper->stop();
   server.stores.join();
   if (services.tier_collector) services.tier_collector->stop();
   if (services.bus != nullptr) services.bus->end_migrations();
@@ -388,7 +287,7 @@ void end_loops(Server& server, Loops loops, Acceptor& acceptor, Shutdown& shutdo
   services.replicator.stop_syncs();
   services.saver.end();  // first, since a snapshot for replicas may wait for their thread
   services.replicator.end();
-  if (services.archiver) services.archiver->end();
+  services.archiver.end();
   services.keeper.begin_stop();
   await_queued_work(server, loops);
   for (const auto& loop : loops) loop->end();
@@ -420,16 +319,34 @@ Status load_at_start(const sigset_t& signals, const Daemon& daemon, const Option
   });
   Status started = services.tier_collector ? services.tier_collector->start() : Ok{};
   if (started.ok() && services.bus != nullptr) started = services.bus->start_early();
-  return started.ok() ? services.keeper.load_at_start(services.saver) : started;
+  if (started.ok()) started = services.keeper.load_at_start(services.saver);
+  return started.ok() ? remove_warm_snapshot(options) : started;
 }
 
 // Replication and the bus begin when the data are loaded.
-Status start_with_data(Services& services) {
+// Enters `dir`, and lays its kept settings over the options and the users.
+Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration, Options& options,
+                                             acl::UserList& users,
+                                             std::vector<std::string>& notes) {
+  apply_log_options(options);
+  if (options.dir.empty()) options.dir = ".";
+  if (Status entered = enter_directory(options); !entered.ok())
+    return Error{"dir " + options.dir + ": " + entered.error()};
+  Result<LedgerStart> kept = LedgerStart::load(configuration, options, users, notes);
+  apply_log_options(options);
+  return kept;
+}
+
+Status load_and_start(const sigset_t& signals, Daemon& daemon, const Options& options,
+                      Services& services, SettingsKeeper& settings) {
+  RETURN_IF_ERROR(settings.start());
+  RETURN_IF_ERROR(load_at_start(signals, daemon, options, services));
+  settings.check_version_of_data();
   Status started = services.replicator.start(services.keeper.checkpoint());
   if (started.ok() && services.bus != nullptr)
     started = services.bus->start(services.keeper.is_snapshot());
   if (started.ok()) services.keeper.unmark_snapshot();
-  if (started.ok() && services.archiver) started = services.archiver->start();
+  if (started.ok()) started = services.archiver.start();
   return started;
 }
 
@@ -527,20 +444,21 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
                const std::function<void(Server&)>& extend) {
   const sigset_t signals = block_signals();
   Options options = line.options;
-  apply_log_options(options);
-  if (options.dir.empty()) options.dir = ".";
-  if (Status entered = enter_directory(options); !entered.ok())
-    return fail_start({}, "dir " + options.dir + ": " + entered.error());
+  set_command_table(&commands);
+  Configuration configuration = Configuration::of(line, users);
+  std::vector<std::string> notes = line.notes;
+  Result<LedgerStart> kept = enter_with_kept_settings(configuration, options, users, notes);
+  if (!kept.ok()) return fail_start({}, kept.error());
   Daemon daemon(options);
-  if (!prepare_process(line, options, daemon)) return 1;
+  if (!prepare_process(options, notes, daemon)) return 1;
   const size_t cpus = available_cpus();
   const size_t threads = loop_count(options.threads, cpus, options.maxmemory);
   if (Status fitted = fit_descriptors(options, threads); !fitted.ok())
     return fail_start(options, fitted.error());
   explain_threads(options, threads, cpus);
 
-  set_command_table(&commands);
   Server server(options, threads);
+  SettingsKeeper settings(server, line, std::move(configuration), std::move(*kept));
   server.lifecycle.set_phase(Phase::kLoading);  // before the threads of stores begin
   server.users.replace(nullptr, std::move(users));
   server.config_source = line.source;
@@ -571,8 +489,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   const bool accepts_early = is_load_long(options);
   if (accepts_early) acceptor.begin_accepting();
   Shutdown::Outcome outcome = Shutdown::Outcome::kEnds;
-  Status loaded = load_at_start(signals, daemon, options, services);
-  if (loaded.ok()) loaded = start_with_data(services);
+  const Status loaded = load_and_start(signals, daemon, options, services, settings);
   if (!loaded.ok()) {
     server.lifecycle.set_phase(Phase::kLoadFailed);
   } else {

@@ -13,9 +13,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/runtime/bus_thread.h"
+#include "config/durations.h"
 #include "config/option_table.h"
 #include "executor/locks/all_shards_lock.h"
 #include "main/signals.h"
+#include "persist/snapshot/warm_snapshot.h"
 #include "server_state/cluster.h"
 
 namespace cobnut {
@@ -364,7 +366,11 @@ Status Shutdown::save() {
   if (server_.lifecycle.is_replacing()) return Ok{};  // the files have the keys from before
   const OptionsReadGuard reads(server_.options);
   const bool saves = (flags.save || !server_.options.current().save.empty()) && !flags.nosave;
-  tell_of_last_step(saves && !server_.lifecycle.hurries(), server_.aof.on.load());
+  // A replica with a bus could be elected later, and bring back what its master has overwritten.
+  const bool may_be_outdated = server_.cluster.has_bus() && server_.replication.is_replica.load();
+  const bool stays_warm = !saves && !flags.nosave && !server_.aof.on.load() && !may_be_outdated &&
+                          *parse_duration_ms(server_.options.current().warm_restart) > 0;
+  tell_of_last_step((saves || stays_warm) && !server_.lifecycle.hurries(), server_.aof.on.load());
   replicator_.note_end();
   Status saved = keeper_.settle();
   if (!saved.ok())
@@ -374,6 +380,10 @@ Status Shutdown::save() {
     const InterruptHandler exits(nullptr);
     saved = saver_.save();
     has_stored_all_ = saved.ok();
+  }
+  if (saved.ok() && stays_warm && !server_.lifecycle.hurries()) {
+    const InterruptHandler exits(nullptr);
+    has_stored_all_ = leave_warm_snapshot(server_);
   }
   if (server_.aof.on.load()) has_stored_all_ = is_logged;
   return flags.force || flags.nosave || server_.lifecycle.hurries() ? Ok{} : std::move(saved);

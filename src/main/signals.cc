@@ -47,10 +47,14 @@ sigset_t block_signals() {
   return signals;
 }
 
-int next_stop(const sigset_t& signals, int64_t within_ns) {
+int next_stop(const sigset_t& signals, int64_t within_ns, const std::function<void()>& on_hangup) {
   const timespec within{0, within_ns};
   const int signal = sigtimedwait(&signals, nullptr, &within);
-  if (signal < 0 || is_hangup(signal)) return 0;
+  if (signal < 0) return 0;
+  if (is_hangup(signal)) {
+    on_hangup();
+    return 0;
+  }
   log::info("server", "%s: stopping", signal == SIGINT ? "Ctrl-C" : "asked to stop");
   return signal;
 }

@@ -14,7 +14,8 @@ namespace cobnut {
 sigset_t block_signals();
 
 // The next signal that asks for a stop; 0: there was none within that time.
-int next_stop(const sigset_t& signals, int64_t within_ns);
+// It calls `on_hangup` after a SIGHUP has reopened the log file.
+int next_stop(const sigset_t& signals, int64_t within_ns, const std::function<void()>& on_hangup);
 
 // While it exists, Ctrl-C calls Lifecycle::hurry(). With nullptr, Ctrl-C ends the process at once,
 // which the default action would not do for process 1 of a container. Main thread.

@@ -2,6 +2,8 @@
 
 #include <filesystem>
 
+#include "persist/snapshot/warm_snapshot.h"
+
 namespace cobnut {
 namespace {
 
@@ -26,7 +28,8 @@ uint64_t size_of_files_in(const std::filesystem::path& directory) {
 
 bool is_load_long(const Options& options) {
   const std::filesystem::path dir = options.dir;
-  uint64_t bytes = size_or_zero(dir / options.dbfilename);
+  uint64_t bytes =
+      size_or_zero(dir / options.dbfilename) + size_or_zero(warm_snapshot_path(options));
   if (options.appendonly) {
     bytes += size_of_files_in(dir / "log") + size_of_files_in(dir / options.appenddirname) +
              size_or_zero(dir / options.appendfilename);

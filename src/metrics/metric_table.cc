@@ -105,8 +105,6 @@ const Metric kMetricTable[] = {
      [](const Stats& f) -> Value { return (f.wall_us / 1'000'000) & ((1 << 24) - 1); },
      "Unix time in seconds, cut to 24 bits"},
     {"Server", "executable", kInfo, field<&Stats::executable>, "path of the program"},
-    {"Server", "config_file", kInfo, field<&Stats::config_file>,
-     "path of the configuration file; empty: none"},
     {"Server", "io_threads_active", kGauge,
      [](const Stats& f) -> Value { return uint64_t{f.loops > 1}; },
      "1 when more than one thread serves connections"},
@@ -585,13 +583,14 @@ std::span<const Metric> metric_table() {
   using namespace metric_rows;  // NOLINT(google-build-using-namespace): all rows are there
   static const std::vector<Metric> all = [] {
     std::vector<Metric> rows(std::begin(kMetricTable), std::end(kMetricTable));
-    const std::span<const Metric> archive = archive_metrics();
-    rows.insert(std::ranges::find(rows, "Stats", &Metric::section), archive.begin(), archive.end());
-    const std::span<const Metric> more = metric_rows::replication_rows();
-    rows.insert(std::ranges::find(rows, "CPU", &Metric::section), more.begin(), more.end());
-    const std::span<const Metric> group = failover_metrics();
-    rows.insert(std::ranges::find(rows, "Maps", &Metric::section), group.begin(), group.end());
-    rows.insert(rows.end(), tier_metrics().begin(), tier_metrics().end());
+    const auto insert = [&](auto place, std::span<const Metric> more) {
+      rows.insert(place, more.begin(), more.end());
+    };
+    insert(std::ranges::find(rows, "io_threads_active", &Metric::name), settings_metrics());
+    insert(std::ranges::find(rows, "Stats", &Metric::section), archive_metrics());
+    insert(std::ranges::find(rows, "CPU", &Metric::section), metric_rows::replication_rows());
+    insert(std::ranges::find(rows, "Maps", &Metric::section), failover_metrics());
+    insert(rows.end(), tier_metrics());
     return rows;
   }();
   return all;

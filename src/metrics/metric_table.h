@@ -27,7 +27,8 @@ namespace cobnut {
 struct ServerStats {
   // the process
   std::string os, executable, config_file, run_id, build_id;
-  std::string availability_zone;
+  std::string availability_zone, settings_version;
+  uint64_t settings_kept = 0, settings_unapplied = 0, settings_digests = 0;
   bool supervised = false;  // by systemd
   int64_t started_s = 0;    // Unix time
   int64_t process_id = 0;

@@ -17,6 +17,9 @@
 
 namespace cobnut {
 
+// PeerView::differences has this name if the members have other versions of their kept settings.
+constexpr char kSharedSettings[] = "shared-settings";
+
 // The server at one entry of failover-peers.
 struct PeerView {
   std::string host;  // as the entry spells it, so a name or an address without brackets

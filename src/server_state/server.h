@@ -54,6 +54,7 @@
 namespace cobnut {
 
 class Archive;
+class SettingsKeeper;
 class TierCollector;
 
 // How other threads wake the clients of one loop. The loop's executor implements it. Each function
@@ -122,6 +123,14 @@ struct alignas(64) EvictionHints {
   std::array<std::atomic<int64_t>, kMapNumbers> keeps_values_until_us{};
 };
 
+// What settings/ tells the lower layers. Any thread.
+struct SettingsState {
+  SettingsKeeper* keeper = nullptr;  // fixed before the loops start; nullptr in tests
+  // It stands for the version of the kept settings, and is 0 without keep-settings.
+  std::atomic<uint64_t> fingerprint{0};
+  std::atomic<uint64_t> kept{0}, unapplied{0};  // how many settings are kept; and not in force
+};
+
 struct Server {
   Server(Options initial, size_t loop_count)
       : pages(initial.memory_page_size),
@@ -174,7 +183,8 @@ struct Server {
                     [this](const ClientInfo& client) { return users.newest_of(client); }};
   SaveState saving;
   AppendOnlyLogState aof;
-  Archive* archive = nullptr;  // fixed before the loops start; nullptr without archive-url
+  Archive* archive = nullptr;  // fixed before the loops start; nullptr in tests
+  SettingsState settings;
   ReplicationState replication;
   // The alignment keeps this member off the cache line of the busy replication counters.
   alignas(64) FeatureUse features{kFeatures, replication.is_replica};

@@ -140,12 +140,13 @@ Status write_aclfile(const std::string& path, Users& users) {
   return written.ok() ? written : aclfile_error("write", path, written.error());
 }
 
-WantedUsers users_to_write(Users& users, const Options& options) {
+WantedUsers users_to_write(const acl::UserList& users, const acl::RuleContext& context,
+                           Bytes requirepass) {
   WantedUsers wanted;
-  for (const auto& [name, user] : users.all()) wanted.users[name].rules = user->text();
+  for (const auto& [name, user] : users) wanted.users[name].rules = user->text();
   WantedUsers::User& usual = wanted.users.find(acl::kDefaultUser)->second;
-  usual.is_implied = usual.rules == acl::User::initial(options.requirepass).text();
-  wanted.rules_of = [context = users.rule_context(options)](const std::vector<std::string>& words) {
+  usual.is_implied = usual.rules == acl::User::initial(requirepass).text();
+  wanted.rules_of = [context](const std::vector<std::string>& words) {
     Result<acl::User> user =
         acl::User("", context.all_channels)
             .with_rules(std::vector<Bytes>(words.begin(), words.end()), context);

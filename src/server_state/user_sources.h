@@ -31,7 +31,9 @@ Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleConte
                                    Bytes requirepass);
 Status write_aclfile(const std::string& path, Users& users);
 
-// Returns the users for CONFIG REWRITE without an aclfile. The result is valid while `users` lives.
-WantedUsers users_to_write(Users& users, const Options& options);
+// Returns the users for CONFIG REWRITE without an aclfile. The result is valid while the context's
+// catalog lives.
+WantedUsers users_to_write(const acl::UserList& users, const acl::RuleContext& context,
+                           Bytes requirepass);
 
 }  // namespace cobnut

@@ -172,9 +172,8 @@ void Users::review(Session& session) {
 // The subscribers come second. So a client that subscribes just now is found among them, or finds
 // its alert afterwards.
 template <typename Predicate>
-void Users::tell_clients(const Session* asking, Predicate is_changed) {
+void Users::tell_clients(uint64_t asking_id, Predicate is_changed) {
   publish_default();
-  const uint64_t asking_id = asking == nullptr ? 0 : asking->client.id;
   const acl::UserList* const users = &users_;  // clang sees no mutex held inside a lambda
   std::vector<std::shared_ptr<ClientInfo>> leaving;
   for (const std::shared_ptr<ClientInfo>& client : server_.clients.all()) {
@@ -200,7 +199,7 @@ Status Users::change(Session& asking, Bytes name, std::span<const Bytes> rules) 
   const acl::RuleContext context = rule_context(server_.options.current());
   MutexLock guard(mutex_);
   RETURN_IF_ERROR(acl::change_user(users_, name, rules, context));
-  tell_clients(&asking, [&](Bytes other) { return other == name; });
+  tell_clients(asking.client.id, [&](Bytes other) { return other == name; });
   guard.unlock();
   if (asking.info().has_new_rights()) review(asking);
   return Ok{};
@@ -214,17 +213,27 @@ size_t Users::remove(Session& asking, std::span<const Bytes> names) {
     if (const auto found = users_.find(name); found != users_.end())
       removed.insert(users_.extract(found));
   }
-  tell_clients(&asking, [&](Bytes name) { return removed.contains(name); });
+  tell_clients(asking.client.id, [&](Bytes name) { return removed.contains(name); });
   guard.unlock();
   if (asking.info().has_new_rights()) review(asking);
   return removed.size();
+}
+
+void Users::put(uint64_t asking_id, const acl::UserList& changes) {
+  const MutexLock guard(mutex_);
+  for (const auto& [name, user] : changes) {
+    users_.erase(name);
+    if (user != nullptr) users_.emplace(name, user);
+  }
+  ASSERT(users_.contains(acl::kDefaultUser));
+  tell_clients(asking_id, [&](Bytes name) { return changes.contains(name); });
 }
 
 void Users::replace(Session* asking, acl::UserList users) {
   ASSERT(users.contains(acl::kDefaultUser));
   MutexLock guard(mutex_);
   users_.swap(users);
-  tell_clients(asking, [](Bytes) { return true; });
+  tell_clients(asking == nullptr ? 0 : asking->client.id, [](Bytes) { return true; });
   guard.unlock();
   if (asking != nullptr) review(*asking);
 }

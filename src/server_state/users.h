@@ -64,6 +64,9 @@ class Users {
   Status change(Session& asking, Bytes name, std::span<const Bytes> rules);
   size_t remove(Session& asking, std::span<const Bytes> names);  // Returns how many existed.
   void replace(Session* asking, acl::UserList users);            // nullptr: at the start
+  // Adds or replaces these users, and removes those that are nullptr. The client `asking_id` is not
+  // killed. Its session must call review() after its reply.
+  void put(uint64_t asking_id, const acl::UserList& changes);
 
   acl::DenialLog denials;
 
@@ -73,7 +76,7 @@ class Users {
   void publish_default() NEEDS(mutex_);
   // Alerts the clients of the users that `is_changed` names, and kills those who have to go.
   template <typename Predicate>
-  void tell_clients(const Session* asking, Predicate is_changed) NEEDS(mutex_);
+  void tell_clients(uint64_t asking_id, Predicate is_changed) NEEDS(mutex_);
   const acl::Catalog& catalog();
 
   Server& server_;

@@ -23,7 +23,7 @@ LAYERS = [
     ["executor"],
     ["persist"],
     ["replication"],
-    ["cluster", "store"],
+    ["cluster", "store", "settings"],
     ["script", "search_service", "archive"],
     ["commands"],
     ["net", "http", "sentinel"],

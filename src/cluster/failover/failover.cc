@@ -19,7 +19,16 @@ namespace {
 
 constexpr int64_t kPublishMs = 100;
 constexpr int64_t kOrderMs = 1000;     // A successor that has got the order has begun by then.
-constexpr int64_t kTellWaitMs = 1000;  // A shorter wait is a normal step, and is not logged.
+constexpr int64_t kTellWaitMs = 1000;  // A shorter state is a normal step, and is not logged.
+
+// Follows a state, which is a text or empty. Returns true once, when it has lasted long enough.
+bool has_just_lasted(std::string& known, int64_t& began_ms, const std::string& state,
+                     int64_t now_ms) {
+  if (std::exchange(known, state) != state) began_ms = state.empty() ? kForever : now_ms;
+  if (began_ms > now_ms - kTellWaitMs) return false;
+  began_ms = kForever;
+  return true;
+}
 
 // Returns the replica that should take over, or nullptr if none can. An operator who names a
 // replica gets it, even if it is never elected by itself.
@@ -256,12 +265,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
 // Each state is logged once. Only the master logs differences, because it is the one to compare
 // with.
 void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
-  if (std::exchange(wait_, waits_for) != waits_for)
-    wait_began_ms_ = waits_for.empty() ? kForever : bus.now_ms;
-  if (wait_began_ms_ <= bus.now_ms - kTellWaitMs) {
-    wait_began_ms_ = kForever;
-    bus.warn(wait_);
-  }
+  if (has_just_lasted(wait_, wait_began_ms_, waits_for, bus.now_ms)) bus.warn(wait_);
   std::string differences;
   for (const Peer& peer : bus.failover.peers) {
     std::string names;
@@ -270,7 +274,7 @@ void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
     if (!names.empty() && bus.myself().has_slots())
       differences += " " + peer.label() + " differs in " + names + ".";
   }
-  if (std::exchange(differences_, differences) != differences && !differences.empty())
+  if (has_just_lasted(differences_, differences_began_ms_, differences, bus.now_ms))
     bus.warn("A failover would change how the group behaves." + differences);
 }
 

@@ -56,7 +56,7 @@ class Failover {
 
   // -- These hold what the server log has said, or is about to say.
   std::string wait_, differences_;
-  int64_t wait_began_ms_ = kForever;
+  int64_t wait_began_ms_ = kForever, differences_began_ms_ = kForever;
 };
 
 }  // namespace cobnut::cluster

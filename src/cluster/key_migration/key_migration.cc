@@ -11,13 +11,13 @@
 #include "base/clock.h"
 #include "base/errors.h"
 #include "cluster/key_migration/key_migrator.h"
-#include "cluster/key_migration/migrate_link.h"
 #include "cluster/key_migration/slot_control.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
 #include "executor/tier/read_ahead.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
+#include "peer/blocking_link.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
 #include "server_state/cluster_errors.h"
@@ -65,7 +65,7 @@ std::optional<Copy> copy_to_migrate(const Key& key, const Entry& entry, int64_t 
 
 class Transfer {
  public:
-  Transfer(Server& server, const KeyMigration& request, MigrateLink& link)
+  Transfer(Server& server, const KeyMigration& request, BlockingLink& link)
       : server_(server), migration_(request), link_(link) {
     std::set<Bytes> named;
     for (const std::string& name : request.keys) {
@@ -182,7 +182,7 @@ class Transfer {
   bool ask(const std::vector<Bytes>& argv) {
     link_.add(argv);
     if (!link_.flush()) return fail(err::kMigrateWrite);
-    const std::optional<std::string> line = link_.read_line();
+    const std::optional<std::string> line = link_.read_status();
     if (!line) return fail(err::kMigrateRead);
     return *line == "+OK" || fail_by_target(*line);
   }
@@ -190,10 +190,10 @@ class Transfer {
   // Connects, logs in and selects the database. It awaits each reply, so that no key goes into the
   // wrong database.
   bool connect() {
-    using enum MigrateLink::Opening;
+    using enum BlockingLink::Opening;
     // Without TLS, Redis notices a refused connection only when it writes. Tools expect that error
     // text.
-    if (const MigrateLink::Opening opening = link_.open(migration_.to); opening != kDone)
+    if (const BlockingLink::Opening opening = link_.open(migration_.to); opening != kDone)
       return fail(opening == kRefused && !migration_.to.tls ? err::kMigrateWrite
                                                             : err::kMigrateConnect);
     std::vector<Bytes> auth = {"AUTH"};
@@ -275,7 +275,7 @@ class Transfer {
     bool is_linked = link_.flush() || fail(err::kMigrateWrite);
     std::vector<Copy> refused;
     for (Copy& copy : copies) {
-      const std::optional<std::string> line = is_linked ? link_.read_line() : std::nullopt;
+      const std::optional<std::string> line = is_linked ? link_.read_status() : std::nullopt;
       if (!line || line->starts_with("-INDETERMINATE"))
         in_doubt_[server_.shards.index_of(copy.key.position)].push_back(copy.key);
       if (!line) {
@@ -326,7 +326,7 @@ class Transfer {
 
   Server& server_;
   const KeyMigration& migration_;
-  MigrateLink& link_;
+  BlockingLink& link_;
   ByShard wanted_;
   ByShard stored_;    // the keys that the target has stored, and that are to be removed here
   ByShard in_doubt_;  // sent, but the target has neither confirmed nor refused them
@@ -335,7 +335,7 @@ class Transfer {
 
 }  // namespace
 
-KeyMigrationResult migrate(Server& server, const KeyMigration& migration, MigrateLink& link) {
+KeyMigrationResult migrate(Server& server, const KeyMigration& migration, BlockingLink& link) {
   return Transfer(server, migration, link).run();
 }
 

@@ -18,7 +18,7 @@
 
 namespace cobnut {
 
-class MigrateLink;
+class BlockingLink;
 struct Server;
 
 struct KeyMigration {
@@ -44,6 +44,6 @@ struct KeyMigrationResult {
 };
 
 // REQUIRES: the calling thread is not an event loop, and no other key migration runs.
-KeyMigrationResult migrate(Server& server, const KeyMigration& migration, MigrateLink& link);
+KeyMigrationResult migrate(Server& server, const KeyMigration& migration, BlockingLink& link);
 
 }  // namespace cobnut

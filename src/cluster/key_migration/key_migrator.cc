@@ -107,7 +107,7 @@ void KeyMigrator::work() {
 
 KeyMigrationResult KeyMigrator::run(const KeyMigration& migration) {
   const auto gives_up = [this] { return worker_.is_stopping(); };
-  MigrateLink& link =
+  BlockingLink& link =
       links_.try_emplace({migration.to.host, migration.to.port}, gives_up).first->second;
   KeyMigrationResult end = migrate(server_, migration, link);
   link.used_ms = monotonic_clock_ms();

@@ -14,8 +14,8 @@
 #include "base/mutex.h"
 #include "base/worker.h"
 #include "cluster/key_migration/key_migration.h"
-#include "cluster/key_migration/migrate_link.h"
 #include "config/options.h"
+#include "peer/blocking_link.h"
 
 namespace cobnut {
 
@@ -70,7 +70,7 @@ class KeyMigrator {
   int64_t strays_due_ms_ GUARDED_BY(mutex_) = 0;
 
   // -- only the migrator's thread uses these
-  std::map<std::pair<std::string, int64_t>, MigrateLink> links_;  // by host and port
+  std::map<std::pair<std::string, int64_t>, BlockingLink> links_;  // by host and port
   int64_t warns_from_ms_ = 0;
 };
 

@@ -8,6 +8,7 @@
 #include "base/sha1.h"
 #include "config/option_table.h"
 #include "config/published.h"
+#include "server_state/failover_group.h"
 #include "server_state/server.h"
 
 namespace cobnut::cluster {
@@ -15,7 +16,7 @@ namespace {
 
 // These options matter at every member, also at one that only votes.
 constexpr Bytes kOptionsOfGroup[] = {"cluster-node-timeout", "sentinel-master-name",
-                                     "sentinel-requirepass"};
+                                     "sentinel-requirepass", "keep-settings"};
 
 // After a failover, a difference in these options changes what clients see, or what they can lose.
 // Options that depend on the machine, such as threads, ports and paths, are left out.
@@ -67,6 +68,7 @@ Fingerprints fingerprints_of(Server& server) {
   const Options& options = server.options.current();
   Fingerprints fingerprints;
   add_option_fingerprints(options, kOptionsOfGroup, fingerprints);
+  if (options.keep_settings) fingerprints[kSharedSettings] = server.settings.fingerprint.load();
   if (options.failover_vote_only) return fingerprints;
   add_option_fingerprints(options, kOptionsOfData, fingerprints);
   fingerprints["users"] = fingerprint_of_users(server.users.all());

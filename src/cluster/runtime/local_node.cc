@@ -186,7 +186,9 @@ input::Tick LocalNode::info(int64_t now_ms) {
 
 std::shared_ptr<const Fingerprints> LocalNode::fingerprints(int64_t now_ms) {
   constexpr int64_t kRenewMs = 1000;
-  if (fingerprints_ == nullptr || now_ms - fingerprinted_ms_ >= kRenewMs) {
+  const uint64_t settings = server_.settings.fingerprint.load();
+  const bool has_new_settings = std::exchange(fingerprinted_settings_, settings) != settings;
+  if (fingerprints_ == nullptr || has_new_settings || now_ms - fingerprinted_ms_ >= kRenewMs) {
     fingerprints_ = std::make_shared<const Fingerprints>(fingerprints_of(server_));
     fingerprinted_ms_ = now_ms;
   }

@@ -46,6 +46,7 @@ class LocalNode {
   size_t shard_with_key_ = 0;
   std::shared_ptr<const Fingerprints> fingerprints_;
   int64_t fingerprinted_ms_ = 0;
+  uint64_t fingerprinted_settings_ = 0;  // SettingsState::fingerprint at that time
 };
 
 }  // namespace cobnut::cluster

@@ -1,5 +1,7 @@
 // ACL: users, their rights, and what was refused. server_state/users.h keeps them.
 #include <algorithm>
+#include <memory>
+#include <set>
 #include <vector>
 
 #include "base/clock.h"
@@ -13,6 +15,7 @@
 #include "commands/search/index_permissions.h"
 #include "executor/admission/access_check.h"
 #include "server_state/user_sources.h"
+#include "settings/requests.h"
 
 namespace cobnut {
 namespace {
@@ -130,7 +133,7 @@ void cmd_acl_dryrun(Context& cx, Args args) {
 
 // I35. While the keys are loaded no command uses them, and a change need not wait for their shards.
 void shards_for_rights(const Server& server, Args, ShardSet& wanted) {
-  if (server.lifecycle.has_data()) wanted.add_all();
+  if (server.lifecycle.has_data() && !keeps_settings(server)) wanted.add_all();
 }
 
 void log_warnings_about_rules(Server& server, const acl::UserList& users) {
@@ -139,43 +142,113 @@ void log_warnings_about_rules(Server& server, const acl::UserList& users) {
     log::warning("config", "%s", warning.c_str());
 }
 
+using UserNames = std::set<SettingName>;
+
+SettingName setting_of_user(Bytes name) { return {SettingKind::kUser, std::string(name)}; }
+
+// `words` are the user's name and its rules.
+SettingsKeeper::Edit user_edit(Server& server, std::vector<std::string> words) {
+  return [&server, words = std::move(words)](SettingsDraft& draft) -> Result<UserNames> {
+    const Status changed =
+        acl::change_user(draft.users, words[0], std::vector<Bytes>(words.begin() + 1, words.end()),
+                         server.users.rule_context(draft.options));
+    if (!changed.ok()) return Error{"ERR " + changed.error()};
+    return UserNames{setting_of_user(words[0])};
+  };
+}
+
 void cmd_acl_setuser(Context& cx, Args args) {
-  const Status changed = cx.server.users.change(*cx.session, args[2], args.argv().subspan(3));
+  Server& server = cx.server;
+  const auto then = [&server, name = std::string(args[2])](Reply& reply) {
+    if (const acl::UserPointer user = server.users.find(name))
+      log_warnings_about_rules(server, {{name, user}});
+    reply.ok();
+  };
+  if (keeps_settings(server)) {
+    return keep_change(cx, args, user_edit(server, {args.argv().begin() + 2, args.argv().end()}),
+                       then);
+  }
+  const Status changed = server.users.change(*cx.session, args[2], args.argv().subspan(3));
   if (!changed.ok()) return cx.reply.error("ERR " + changed.error());
-  if (const acl::UserPointer user = cx.server.users.find(args[2]))
-    log_warnings_about_rules(cx.server, {{user->name(), user}});
-  cx.reply.ok();
+  warn_of_unshared_change(server, setting_of_user(args[2]));
+  then(cx.reply);
+}
+
+// A user that the master lacks is recorded too, since the file of another member may have it.
+void keep_user_deletions(Context& cx, Args args, std::vector<std::string> names) {
+  const auto deleted = std::make_shared<size_t>(0);
+  const auto edit = [deleted, names = std::move(names)](SettingsDraft& draft) -> Result<UserNames> {
+    UserNames settings;
+    *deleted = 0;
+    for (const std::string& name : names) {
+      *deleted += draft.users.erase(name);
+      if (acl::name_error(name).empty()) settings.insert(setting_of_user(name));
+    }
+    return settings;
+  };
+  keep_change(cx, args, edit,
+              [deleted](Reply& reply) { reply.integer(static_cast<int64_t>(*deleted)); });
 }
 
 void cmd_acl_deluser(Context& cx, Args args) {
   const std::span<const Bytes> names = args.argv().subspan(2);
   if (std::ranges::find(names, acl::kDefaultUser) != names.end())
     return cx.reply.error(err::kDefaultUserStays);
+  if (keeps_settings(cx.server)) return keep_user_deletions(cx, args, {names.begin(), names.end()});
+  warn_of_unshared_change(cx.server, setting_of_user(names[0]));
   cx.reply.integer(static_cast<int64_t>(cx.server.users.remove(*cx.session, names)));
 }
 
-void cmd_acl_load(Context& cx, Args) {
-  const Options& options = cx.server.options.current();
-  if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
+Result<acl::UserList> load_aclfile(Server& server, const Options& options) {
   Result<acl::UserList> users =
-      read_aclfile(options.aclfile, cx.server.users.rule_context(options), options.requirepass);
-  if (!users.ok()) {
-    std::string problems;
-    for (const char c : users.error()) problems += c == '\n' ? Bytes(". ") : Bytes(&c, 1);
-    return cx.reply.error("ERR " + problems + ". No user was changed");
-  }
-  log_warnings_about_rules(cx.server, *users);
-  cx.server.users.replace(cx.session, std::move(*users));
+      read_aclfile(options.aclfile, server.users.rule_context(options), options.requirepass);
+  if (users.ok()) return users;
+  return Error{"ERR " + as_one_line(users.error()) + ". No user was changed"};
+}
+
+void keep_loaded_users(Context& cx, Args args) {
+  Server& server = cx.server;
+  const auto edit = [&server](SettingsDraft& draft) -> Result<UserNames> {
+    Result<acl::UserList> users = load_aclfile(server, draft.options);
+    RETURN_IF_ERROR(users);
+    const SettingValues before = values_of(draft.options, draft.users);
+    draft.users = std::move(*users);
+    UserNames names;
+    for (const auto& change : changes_between(before, values_of(draft.options, draft.users)))
+      names.insert(change.first);
+    return names;
+  };
+  keep_change(cx, args, edit, [&server](Reply& reply) {
+    log_warnings_about_rules(server, server.users.all());
+    note_files_in_force(server, server.options.current(), server.users.all());
+    reply.ok();
+  });
+}
+
+void cmd_acl_load(Context& cx, Args args) {
+  Server& server = cx.server;
+  const Options& options = server.options.current();
+  if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
+  if (keeps_settings(server)) return keep_loaded_users(cx, args);
+  Result<acl::UserList> users = load_aclfile(server, options);
+  if (!users.ok()) return cx.reply.error(users.error());
+  log_warnings_about_rules(server, *users);
+  server.users.replace(cx.session, *users);
+  warn_of_unshared_change(server, setting_of_user(acl::kDefaultUser));
+  note_files_in_force(server, options, *users);
   cx.reply.ok();
 }
 
 void cmd_acl_save(Context& cx, Args) {
-  const std::string& path = cx.server.options.current().aclfile;
-  if (path.empty()) return cx.reply.error(err::kNoAclFile);
-  const Status written = write_aclfile(path, cx.server.users);
-  if (written.ok()) return cx.reply.ok();
-  log::warning("config", "ACL SAVE: %s; the file is as it was", written.error().c_str());
-  cx.reply.error("ERR " + written.error());
+  const Options& options = cx.server.options.current();
+  if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
+  const Status written = write_aclfile(options.aclfile, cx.server.users);
+  if (!written.ok()) {
+    log::warning("config", "ACL SAVE: %s; the file is as it was", written.error().c_str());
+    return cx.reply.error("ERR " + written.error());
+  }
+  note_files_in_force(cx.server, options, cx.server.users.all());
+  cx.reply.ok();
 }
 
 // -- ACL LOG

@@ -1,15 +1,16 @@
 // The definitions of maps and their metrics: MAP.LIST, GET, SET, DEL, STATS and ENTRY.
 #include <algorithm>
-#include <array>
 #include <functional>
+#include <memory>
+#include <set>
 
 #include "base/errors.h"
 #include "base/log.h"
 #include "commands/families.h"
 #include "config/map_fields.h"
 #include "keyspace/maps/shard_maps.h"
-#include "server_state/mirror.h"
 #include "server_state/server.h"
+#include "settings/requests.h"
 
 namespace cobnut {
 namespace {
@@ -88,90 +89,62 @@ void cmd_map_entry(Context& cx, Args args) {
   if (may_be_cold) reply_figure(cx.reply, "cold", found->is_cold());
 }
 
-// A key that has got another store, or none, is no copy of its row any more. This looks at every
-// key at once, but only if the map that has changed has a store, or takes keys from one.
-void drop_keys_of_other_stores(Context& cx, const MapTable& before,
-                               std::span<const StorePointer> stores_before) {
-  Server& server = cx.server;
-  const MapTable& after = server.maps.in_force();
-  std::array<const Store*, kMapNumbers> had{};
-  bool has_changed = stores_before.size() != server.stores.all().size();
-  for (const StorePointer& store : stores_before) {
-    const MapNumber was = before.find(store->name), is = after.find(store->name);
-    had[was] = store.get();
-    const bool has_other_keys = server.stores.of(is) != store.get() ||
-                                before.stronger_prefixes(was) != after.stronger_prefixes(is);
-    if (has_other_keys && store->mirror != nullptr) store->mirror->note_gap();
-    has_changed |= has_other_keys;
-  }
-  if (!has_changed) return;
-  const auto has_other_store = [&](Bytes key) {
-    return had[before.match(0, key)] != server.stores.of_key(0, key);
-  };
-  for (Shard* shard : cx.keys.shards()) {
-    shard->fetches.cancel_if(has_other_store);
-    std::vector<std::string> names;
-    shard->keyspace.reader(0).for_each([&](Bytes key, const Entry&) {
-      if (has_other_store(key)) names.emplace_back(key);
-    });
-    if (server.replication.is_replica.load()) continue;  // it keeps what its master has
-    for (const std::string& name : names) {
-      const Key key(name);
-      shard->keyspace.remove(0, key, shard->keyspace.peek(0, key), Event::kEvicted);
-    }
-  }
+void shards_for_maps(const Server& server, Args, ShardSet& wanted) {
+  if (!keeps_settings(server)) wanted.add_all();
 }
 
-// Edits the definitions and puts them into force. False: nothing has changed, and the error is
-// replied.
-bool change_maps(Context& cx, const std::function<Status(std::vector<MapDefinition>&)>& edit) {
-  Server& server = cx.server;
-  const std::vector<std::string> known_warnings = map_warnings(server.options.current());
-  const std::vector<MapDefinition> maps_before = server.options.current().maps;
-  const Status changed = server.options.update([&](Options& options) -> Status {
-    RETURN_IF_ERROR(edit(options.maps));
-    RETURN_IF_ERROR(check_maps(options));
-    return server.maps.prepare(options);
-  });
-  if (!changed.ok()) {
-    cx.reply.error("ERR " + changed.error());
-    return false;
+// Edits the definition of the map `args[1]`, and puts it into force. After that `then` replies.
+void change_map(Context& cx, Args args, const std::function<Status(Options&)>& edit,
+                const DeferredReply::Write& then) {
+  const SettingName name{SettingKind::kMap, std::string(args[1])};
+  const auto edit_and_check = [edit](Options& options) -> Status {
+    Status edited = edit(options);
+    if (edited.ok()) edited = check_maps(options);
+    return edited.ok() ? edited : Error{"ERR " + edited.error()};
+  };
+  if (keeps_settings(cx.server)) {
+    const auto edit_draft = [=](SettingsDraft& draft) -> Result<std::set<SettingName>> {
+      RETURN_IF_ERROR(edit_and_check(draft.options));
+      return std::set{name};
+    };
+    return keep_change(cx, args, edit_draft, then);
   }
-  const MapTablePointer before = server.maps.table();
-  const std::vector<StorePointer> stores_before = server.stores.all();
-  server.maps.follow(server.options.current());
-  drop_keys_of_other_stores(cx, *before, stores_before);
-  for (const std::string& warning : map_warnings(server.options.current())) {
-    if (std::ranges::count(known_warnings, warning) == 0)
-      log::warning("config", "%s", warning.c_str());
+  const Status changed =
+      change_options(cx.server, {.has_shards = true, .has_process = false}, edit_and_check);
+  if (!changed.ok()) return cx.reply.error(changed.error());
+  warn_of_unshared_change(cx.server, name);
+  then(cx.reply);
+}
+
+// `words` are the map's name, and then its fields with their values.
+Status set_map_fields(Options& options, std::span<const std::string> words, bool is_local_client) {
+  RETURN_IF_ERROR(check_map_name(words[0]));
+  auto map = std::ranges::find(options.maps, words[0], &MapDefinition::name);
+  if (map == options.maps.end()) map = options.maps.insert(map, {.name = words[0]});
+  for (size_t i = 1; i < words.size(); i += 2) {
+    const MapField* const field = find_map_field(words[i]);
+    if (field != nullptr && field->guarded &&
+        !allows(options.enable_protected_configs, is_local_client))
+      return Error{std::string(field->name) +
+                   " can be set at run time only with enable-protected-configs"};
+    RETURN_IF_ERROR(set_map_field(*map, words[i], words[i + 1]));
   }
-  for (const std::string& warning : map_change_warnings(maps_before, server.options.current().maps))
-    log::warning("config", "%s", warning.c_str());
-  return true;
+  return Ok{};
 }
 
 void cmd_map_set(Context& cx, Args args) {
   if (args.size() % 2 != 0) return cx.reply.error(err::kSyntax);
-  const auto set_fields = [&](std::vector<MapDefinition>& maps) -> Status {
-    RETURN_IF_ERROR(check_map_name(args[1]));
-    auto map = std::ranges::find(maps, args[1], &MapDefinition::name);
-    if (map == maps.end()) map = maps.insert(map, {.name = std::string(args[1])});
-    for (size_t i = 2; i < args.size(); i += 2) {
-      const MapField* const field = find_map_field(args[i]);
-      if (field != nullptr && field->guarded &&
-          !allows(cx.server.options.current().enable_protected_configs, cx.client.local))
-        return Error{std::string(field->name) +
-                     " can be set at run time only with enable-protected-configs"};
-      RETURN_IF_ERROR(set_map_field(*map, args[i], args[i + 1]));
-    }
-    return Ok{};
+  const std::vector<std::string> words(args.argv().begin() + 1, args.argv().end());
+  const auto edit = [words, is_local = cx.client.local](Options& options) {
+    return set_map_fields(options, words, is_local);
   };
-  if (!change_maps(cx, set_fields)) return;
-  for (size_t i = 2; i < args.size(); i += 2) {
-    const std::string warning = map_field_warning(args[1], args[i], args[i + 1]);
-    if (!warning.empty()) log::warning("config", "%s", warning.c_str());
-  }
-  cx.reply.ok();
+  change_map(cx, args, edit, [words](Reply& reply) {
+    for (size_t i = 1; i < words.size(); i += 2) {
+      const std::string warning = map_field_warning(words[0], words[i], words[i + 1]);
+      if (!warning.empty()) log::warning("config", "%s", warning.c_str());
+    }
+    reply.ok();
+  });
 }
 
 // After a typo or missing quotes, an unknown field or its value may be a password too.
@@ -183,23 +156,26 @@ bool is_secret_value(Args args, size_t arg_index) {
 }
 
 void cmd_map_del(Context& cx, Args args) {
-  size_t deleted = 0;
-  const auto erase = [&](std::vector<MapDefinition>& maps) -> Status {
-    deleted = std::erase_if(maps, [&](const MapDefinition& map) { return map.name == args[1]; });
+  const auto deleted = std::make_shared<size_t>(0);
+  const auto erase = [deleted, name = std::string(args[1])](Options& options) -> Status {
+    *deleted =
+        std::erase_if(options.maps, [&](const MapDefinition& map) { return map.name == name; });
     return Ok{};
   };
-  if (change_maps(cx, erase)) cx.reply.integer(static_cast<int64_t>(deleted));
+  change_map(cx, args, erase,
+             [deleted](Reply& reply) { reply.integer(static_cast<int64_t>(*deleted)); });
 }
 
 constexpr uint64_t kShowsMaps = kAdmin | kNoscript | kLoading | kStale;
-constexpr uint64_t kChangesMaps = kAdmin | kNoscript | kNoMulti | kStale;
+constexpr uint64_t kChangesMaps = kAdmin | kNoscript | kNoMulti | kStale | kSolo | kAtHome;
 
 constexpr CommandSpec kMapRows[] = {
     {.name = "map.del",
      .run = cmd_map_del,
      .arity = 2,
      .flags = kChangesMaps,
-     .route = Route::kAll,
+     .route = Route::kCustom,
+     .shards = shards_for_maps,
      .since = "7.2.0",
      .complexity = "O(1). A walk in the background then looks at every key",
      .summary = "Deletes the definition of a map. Its keys stay.",
@@ -235,7 +211,8 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_set,
      .arity = -2,
      .flags = kChangesMaps,
-     .route = Route::kAll,
+     .route = Route::kCustom,
+     .shards = shards_for_maps,
      .since = "7.2.0",
      .complexity = "O(1). For a new map, a walk in the background then looks at every key",
      .summary = "Defines a map, or changes fields of its definition.",

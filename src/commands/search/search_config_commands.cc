@@ -7,6 +7,7 @@
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "config/config_command.h"
+#include "settings/option_changes.h"
 
 namespace cobnut {
 namespace {
@@ -85,10 +86,7 @@ void cmd_ft_config_set(Context& cx, Args args) {
     return cx.reply.error("ERR the option " + printable(name, 128) + " is not supported");
   if (setting->field == nullptr) return set_fixed_setting(cx, *setting, args[3]);
   const ConfigPair pair(setting->option, args[3]);
-  const Status set = cx.server.options.update([&](Options& options) {
-    return config_set(options, {&pair, 1}, false);
-  });
-  set.ok() ? cx.reply.ok() : cx.reply.error(set.error());
+  set_options(cx, args, {&pair, 1});
 }
 
 constexpr uint64_t kConfiguresSearch = kAdmin | kNoscript | kLoading | kStale | kSolo;

@@ -153,12 +153,28 @@ std::string memory_limit_report(uint64_t maxmemory) {
   return report;
 }
 
+std::string full_maps_report(std::span<const MapStats> maps) {
+  const auto is_near = [](uint64_t used, uint64_t limit) {
+    return limit > 0 && used >= limit - limit / 10;
+  };
+  std::string report;
+  for (const MapStats& map : maps) {
+    if (map.refused == 0 || !(is_near(map.bytes, map.max_bytes) || is_near(map.keys, map.max_keys)))
+      continue;
+    report += "- The map '" + printable(map.name) + "' is at its max-size, and has refused " +
+              to_text(map.refused) + " writes: raise max-size, or let the map evict.\n";
+  }
+  return report;
+}
+
 std::string doctor_report(const ServerStats& stats) {
   constexpr uint64_t kWorthwhile = 5 << 20;  // bytes; below this, ratios mean nothing
   constexpr double kPeak = 1.5, kFragmented = 1.4;
   constexpr size_t kGapsPercent = 40;  // share of the allocated bytes from which gaps are reported
   constexpr uint64_t kBuffersMany = 200 * 1024;  // bytes per client
-  std::string report = memory_limit_report(stats.maxmemory);
+  const std::string full_maps = full_maps_report(stats.maps);
+  std::string report = memory_limit_report(stats.maxmemory) + full_maps;
+  if (stats.keyspace_bytes < kWorthwhile && !full_maps.empty()) return report;
   if (stats.keyspace_bytes < kWorthwhile)
     return report + "There is so little data here that nothing can be said about its memory.\n";
   const bool fragmented = ratio(stats.process_resident, stats.keyspace_bytes) > kFragmented;
@@ -201,7 +217,9 @@ std::string doctor_report(const ServerStats& stats) {
 }
 
 void cmd_memory_doctor(Context& cx, Args) {
-  cx.reply.verbatim(doctor_report(gather_server_stats(cx.server, info_section::kMemory)), "txt");
+  cx.reply.verbatim(
+      doctor_report(gather_server_stats(cx.server, info_section::kMemory | info_section::kMaps)),
+      "txt");
 }
 
 // -- MEMORY MALLOC-STATS

@@ -15,6 +15,7 @@
 #include "server_state/cluster_errors.h"
 #include "server_state/failover_errors.h"
 #include "server_state/server.h"
+#include "settings/requests.h"
 
 namespace cobnut {
 namespace {
@@ -171,6 +172,7 @@ void cmd_replconf(Context& cx, Args args) {
     return replconf_node_id(cx);
   if (args.size() == 3 && equal_ignore_case(args[1], replication::kLogBytesOption))
     return replconf_log_bytes(cx);
+  if (args.size() == 3 && args[1].starts_with(kSettingsRequest)) return answer_member(cx, args);
   const std::span<const Bytes> argv = args.argv().subspan(1);
   const std::string wrong = replication::ReplicaPeer().say(argv);
   if (!wrong.empty()) return cx.reply.error(wrong);
@@ -179,6 +181,10 @@ void cmd_replconf(Context& cx, Args args) {
   if (said->size() + argv.size() > kArgsMax) return cx.reply.error("ERR too many options");
   said->insert(said->end(), argv.begin(), argv.end());
   cx.reply.ok();
+}
+
+bool replconf_arg_secret(Args args, size_t arg_index) {
+  return arg_index > 1 && args[1].starts_with(kSettingsRequest);
 }
 
 // A master that hands over its role asks so (FAILOVER).
@@ -357,10 +363,11 @@ constexpr CommandSpec kReplicationRows[] = {
         .name = "replconf",
         .run = cmd_replconf,
         .arity = -1,
-        .flags = kAdmin | kNoscript | kLoading | kStale | kAllowBusy,
+        .flags = kAdmin | kNoscript | kLoading | kStale | kAllowBusy | kSolo,
         .since = "3.0.0",
         .complexity = "O(1)",
         .summary = "Of replicas: tells the master what the replica can do.",
+        .secret = replconf_arg_secret,
     },
     {.name = "replicaof",
      .run = cmd_replicaof,

@@ -29,6 +29,7 @@
 #include "server_state/failover_group.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/slot_migrations.h"
+#include "settings/requests.h"
 #include "shard/shard_sum.h"
 #include "tier/tier.h"
 
@@ -51,6 +52,13 @@ void gather_process(const Server& server, ServerStats& stats) {
   Result<std::string> program = own_program_path();
   stats.executable = program ? *program : server.executable;
   stats.config_file = server.config_source.path;
+  if (keeps_settings(server)) {
+    const SettingsVersion version = server.settings.keeper->ledger().version();
+    stats.settings_version = to_text(version.epoch) + "." + to_text(version.serial);
+  }
+  if (server.settings.keeper != nullptr) stats.settings_digests = server.settings.keeper->digests();
+  stats.settings_kept = server.settings.kept.load();
+  stats.settings_unapplied = server.settings.unapplied.load();
   stats.run_id = server.run_id;
   static const std::string id = build_id();
   stats.build_id = id;
@@ -233,6 +241,7 @@ void gather_group(const Server& server, ServerStats& stats) {
   if (server.cluster.group == nullptr) return;
   const FailoverGroup::View view = server.cluster.group->view();
   stats.failover = group_stats_of(*view, server.backups.stats(), server.cluster.readiness.load());
+  if (server.settings.unapplied.load() > 0) stats.failover->is_ready = false;
   if (view->is_failing_over) stats.failover_state = "failover-in-progress";
 }
 
@@ -505,7 +514,8 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kMemory | in::kPersistence)) gather_saving(server.saving, stats);
   if (shown(in::kMemory | in::kPersistence)) gather_log(server.aof, stats);
   if (shown(in::kPersistence) && stats.log_on) gather_logged_keys(server, stats);
-  if (shown(in::kPersistence) && server.archive != nullptr) stats.archive = server.archive->stats();
+  if (shown(in::kPersistence) && server.archive != nullptr)
+    stats.archive = server.archive->stats().value_or(ArchiveStats());
   if (shown(in::kServer | in::kMemory | in::kStats | in::kReplication))
     gather_replication(server, stats);
   if (shown(in::kReplication | in::kCluster | in::kFailover)) gather_group(server, stats);

@@ -50,7 +50,8 @@ void add_node_load(const NodeLoad& load, Json::Members& members) {
   if (!load.commonest_error.empty()) members.emplace_back("error", load.commonest_error);
 }
 
-Json surveyed_node_json(const NodeView& node, const NodeStatus& status, const NodeView& myself) {
+Json surveyed_node_json(const NodeView& node, const ClusterSurvey& survey, const NodeView& myself) {
+  const NodeStatus& status = survey.status_of(node);
   constexpr const char* kStates[] = {"asking", "up", "unreachable", "refuses", "busy"};
   const auto range = [](const SlotRange& each) { return Json::array({each.first, each.last}); };
   const std::string& host = node.hostname.empty() ? node.ip : node.hostname;
@@ -68,6 +69,8 @@ Json surveyed_node_json(const NodeView& node, const NodeStatus& status, const No
     add_node_report(*status.report, members);
     add_console_link(node, *status.report, myself, members);
   }
+  if (const std::vector<std::string> names = survey.differences_of(node.id); !names.empty())
+    members.emplace_back("differences", Json::array(names, std::identity()));
   if (status.load) add_node_load(*status.load, members);
   return Json::object(members);
 }
@@ -120,7 +123,7 @@ Json surveyed_cluster_json(Server& server, const ServerStats& stats, ClusterSurv
   const std::shared_ptr<const ClusterView> view = server.cluster.cluster->view();
   survey.look(*view, stats, monotonic_clock_ms());
   const auto node = [&](const NodeView& each) {
-    return surveyed_node_json(each, survey.status_of(each), view->myself());
+    return surveyed_node_json(each, survey, view->myself());
   };
   const auto slot = [](const OpenSlot& open) { return open.slot; };
   return Json::object({{"nodes", Json::array(view->nodes, node)},

@@ -26,6 +26,7 @@ void read_report_field(Bytes name, Bytes value, NodeReport& report) {
       {"maxmemory", &NodeReport::maxmemory},
       {"connected_clients", &NodeReport::clients},
       {"total_commands_processed", &NodeReport::commands},
+      {"settings_digests", &NodeReport::settings_digests},
       {"cluster_backups_missing", &NodeReport::replicas_missing},
       {"cluster_moves_active", &NodeReport::slot_migrations}};
   // All three report a redis_version first, so the last of these fields names the program.

@@ -23,6 +23,7 @@ struct NodeReport {
   uint64_t time_us = 0;  // by the node's clock
   uint64_t keys = 0, memory_bytes = 0, maxmemory = 0, clients = 0;
   uint64_t replicas_missing = 0, slot_migrations = 0;
+  uint64_t settings_digests = 0;  // settings/digests.h; 0: it does not say
   bool serves = true, lacks_master_link = false;
   std::optional<int64_t> console_port;  // 0: it has no console; nothing: it does not say
   std::string console_ip;

@@ -5,13 +5,17 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "config/console_address.h"
 #include "resp/request_encoder.h"
+#include "settings/digests.h"
+#include "settings/keeper.h"
 
 namespace cobnut::http {
 namespace {
 
 // The page looks once a second, and may come a little early.
 constexpr int64_t kSurveyRoundMs = 900;
+constexpr int64_t kIdleRoundMs = 3000;  // while the page shows no other nodes
 constexpr int64_t kUnreachableAfterMs = 2 * kSurveyRoundMs;
 constexpr int64_t kReconnectAfterMs = 15'000;  // the link may be dead while the node is back
 constexpr int64_t kUnwatchedAfterMs = 10'000;
@@ -127,6 +131,29 @@ void ClusterSurvey::Surveyed::take_report(NodeReport report, uint64_t own_comman
 void ClusterSurvey::Surveyed::mark_unreachable(const std::string& why) {
   status = {NodeStatus::State::kUnreachable, why};
   retry_ms = 0;
+}
+
+std::vector<std::string> ClusterSurvey::differences_of(const std::string& id) const {
+  const std::optional<NodeReport>& report = nodes_.at(id).status.report;
+  const uint64_t own = server_.settings.keeper->digests();
+  if (!report || report->settings_digests == 0 || own == 0 || report->run_id == server_.run_id)
+    return {};
+  return differences_of_digests(own, report->settings_digests);
+}
+
+std::string ClusterSurvey::find_difference(const ServerStats& own_stats, int64_t now_ms) {
+  if (!server_.cluster.shows_slots()) return {};
+  if (now_ms - std::exchange(polled_ms_, now_ms) > kIdleRoundMs) opened_ms_ = now_ms;
+  if (now_ms - std::max(opened_ms_, round_ms_) >= kIdleRoundMs)
+    look(*server_.cluster.cluster->view(), own_stats, now_ms);
+  for (auto& [id, surveyed] : nodes_) surveyed.collect(now_ms);
+  for (const auto& [id, surveyed] : nodes_) {
+    if (const std::vector<std::string> names = differences_of(id); !names.empty()) {
+      return host_and_port(surveyed.route.host, surveyed.route.port) +
+             " differs from this node in " + join(names, ", ") + ".";
+    }
+  }
+  return {};
 }
 
 }  // namespace cobnut::http

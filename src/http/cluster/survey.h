@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "http/cluster/node_report.h"
 #include "memory/query_budget.h"
@@ -43,6 +44,11 @@ class ClusterSurvey {
   void look(const ClusterView& view, const ServerStats& own_stats, int64_t now_ms);
   // REQUIRES: the node is in the view of the last look.
   const NodeStatus& status_of(const NodeView& node) const { return nodes_.at(node.id).status; }
+  // Returns the settings in which a node differs from this one, by the last look.
+  std::vector<std::string> differences_of(const std::string& id) const;
+  // Returns a sentence about some node that differs, or an empty text. Any view of the console
+  // calls it. If one stays open, this looks every few seconds. REQUIRES: as for look()
+  std::string find_difference(const ServerStats& own_stats, int64_t now_ms);
   // Forgets everything if nobody has looked for a while. The idle links then close by themselves.
   void expire(int64_t now_ms);
 
@@ -76,6 +82,7 @@ class ClusterSurvey {
   search_service::Links links_{"console links"};
   std::map<std::string, Surveyed> nodes_;  // by id
   int64_t round_ms_ = 0;                   // when the last round began
+  int64_t opened_ms_ = 0, polled_ms_ = 0;  // the first and the last call of find_difference()
   size_t next_node_ = 0;                   // an index into the view
 };
 

@@ -13,6 +13,7 @@ import {SearchView} from "./indexes.js";
 import {KeysView} from "./keys.js";
 import {MapsView} from "./map_view.js";
 import {Timeline, ask, hitRatio, percentile, sum} from "./samples.js";
+import {SettingsView} from "./settings.js";
 import {StreamsView} from "./streams.js";
 import {ClientsView, DiskView, MemoryView, Overview, TrafficView} from "./views.js";
 
@@ -21,7 +22,7 @@ const MINUTE_MS = 60000;
 const RECENT_SAMPLES = 10;  // the first line and the tier tell of so many seconds
 const VIEWS = {
   Overview, Traffic: TrafficView, Memory: MemoryView, Disk: DiskView, Maps: MapsView, Keys: KeysView,
-  Streams: StreamsView, Search: SearchView, Clients: ClientsView, Cluster: ClusterView,
+  Streams: StreamsView, Search: SearchView, Clients: ClientsView, Cluster: ClusterView, Settings: SettingsView,
 };
 
 const byId = (id) => document.getElementById(id);

@@ -37,6 +37,18 @@ MaybeCause risk_in_maps(const Symptoms& now) {
   return std::nullopt;
 }
 
+MaybeCause risk_in_settings(const Symptoms& now) {
+  if (const uint64_t count = now.stats.settings_unapplied; count > 0) {
+    return Cause{
+        count_in_words(count, "kept setting is", "kept settings are") + " not in force here.",
+        "The settings view says why. Mend that, or undo the change."};
+  }
+  constexpr char kAdvice[] = "Give the nodes the same file, and send each CONFIG RELOAD.";
+  if (!now.difference_of_node.empty()) return Cause{now.difference_of_node, kAdvice};
+  if (!now.stats.maps_differ_from_master || now.stats.failover) return std::nullopt;
+  return Cause{"This replica has other maps than its master.", kAdvice};
+}
+
 MaybeCause risk_in_indexes(const Symptoms& now) {
   const ServerStats& stats = now.stats;
   if (stats.maxmemory == 0 || stats.keyspace_bytes <= stats.maxmemory) return std::nullopt;
@@ -313,11 +325,11 @@ MaybeCause cause_in_pause(const Symptoms& now) {
 }
 
 MaybeCause gravest_risk(const Symptoms& now) {
-  for (const auto find :
-       {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
-        cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory, risk_in_archive,
-        risk_in_maps, risk_in_indexes, risk_in_group, risk_in_durability, risk_in_limits,
-        cause_in_nodes, risk_in_differences, risk_in_maxmemory, risk_in_writers_table}) {
+  for (const auto find : {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
+                          cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory,
+                          risk_in_archive, risk_in_maps, risk_in_indexes, risk_in_group,
+                          risk_in_durability, risk_in_limits, cause_in_nodes, risk_in_settings,
+                          risk_in_differences, risk_in_maxmemory, risk_in_writers_table}) {
     if (MaybeCause cause = find(now)) return cause;
   }
   return std::nullopt;

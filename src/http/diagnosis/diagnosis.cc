@@ -202,7 +202,8 @@ Diagnosis diagnose(const Symptoms& symptoms) {
 }
 
 Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,
-                          const LoopWatchdog& watch, const ClientWatch& clients) {
+                          const LoopWatchdog& watch, const ClientWatch& clients,
+                          std::string difference_of_node) {
   const auto cluster = server.cluster.shows_slots() ? server.cluster.cluster->view() : nullptr;
   const Options& options = server.options.current();
   std::vector<CurveStats> curves;
@@ -218,7 +219,8 @@ Diagnosis diagnose_server(Server& server, const ServerStats& stats, const Sample
        .clients = clients.recent(),
        .curves = curves,
        .memory_limit = recent_memory_limit(),
-       .anonymous_resident = anonymous_resident_bytes()});
+       .anonymous_resident = anonymous_resident_bytes(),
+       .difference_of_node = std::move(difference_of_node)});
 }
 
 }  // namespace cobnut::http

@@ -22,7 +22,8 @@ Diagnosis diagnose(const Symptoms& symptoms);
 
 // Gathers the symptoms first. REQUIRES: the thread may read the options.
 Diagnosis diagnose_server(Server& server, const ServerStats& stats, const SampleHistory& history,
-                          const LoopWatchdog& watch, const ClientWatch& clients);
+                          const LoopWatchdog& watch, const ClientWatch& clients,
+                          std::string difference_of_node);
 
 std::optional<uint64_t> free_disk_bytes(const Options& options);  // in `dir`; nothing: unknown
 

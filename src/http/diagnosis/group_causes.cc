@@ -91,8 +91,8 @@ MaybeCause risk_in_differences(const Symptoms& now) {
   if (peer == peers.end()) return std::nullopt;
   return Cause{
       peer->address + " differs from this member in " + join(peer->differences, ", ") + ".",
-      "A failover would change what clients see. Users, maps and options are not replicated, so "
-      "change them at every member."};
+      "A failover would change what clients see. Give the members the same file, and let "
+      "keep-settings share the changes that commands make."};
 }
 
 }  // namespace cobnut::http

@@ -24,7 +24,8 @@ struct Symptoms {
   ClientImpact clients;
   std::span<const CurveStats> curves;
   MemoryLimit memory_limit;
-  uint64_t anonymous_resident = 0;  // bytes
+  uint64_t anonymous_resident = 0;      // bytes
+  std::string difference_of_node = {};  // ClusterSurvey::find_difference()
 };
 
 }  // namespace cobnut::http

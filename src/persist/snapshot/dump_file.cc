@@ -289,7 +289,8 @@ Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadO
 }
 
 // Each value is made in a keyspace of its own, and dropped.
-Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool()>& goes_on) {
+Result<uint64_t> check_dump(Server& server, rdb::FileInput& file,
+                            const std::function<bool()>& goes_on) {
   const int databases = server.shards[0]->keyspace.databases();
   Keyspace scratch(0, kSlots, 1, server.pages, large_allocator(AllocatorKind::kPooled), 0);
   Status has_database = Ok{};
@@ -302,7 +303,9 @@ Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool
   };
   auto info = rdb::read_file(file, key);
   RETURN_IF_ERROR(has_database);
-  return info.ok() ? check_database(info->origin.db, databases) : Error{info.error()};
+  RETURN_IF_ERROR(info);
+  RETURN_IF_ERROR(check_database(info->origin.db, databases));
+  return info->keys;
 }
 
 Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file) {

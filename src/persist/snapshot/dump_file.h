@@ -53,8 +53,10 @@ struct DumpLoadOptions {
 // REQUIRES: all shards are held.
 Result<uint64_t> load_dump(Server& server, const std::string& path, const DumpLoadOptions& how);
 Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadOptions& how);
-// Reads all of a file without storing anything, to check that load_dump() would accept it.
-Status check_dump(Server& server, rdb::FileInput& file, const std::function<bool()>& goes_on);
+// Reads all of a file without storing anything, to check that load_dump() would accept it. Returns
+// how many keys it has.
+Result<uint64_t> check_dump(Server& server, rdb::FileInput& file,
+                            const std::function<bool()>& goes_on);
 // Loads the RDB preamble of a longer file. The other data begin at FileInfo::bytes.
 Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file);
 

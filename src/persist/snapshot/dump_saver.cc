@@ -13,6 +13,7 @@
 #include "base/machine_memory.h"
 #include "base/numbers.h"
 #include "base/yield.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/stores/outbox_records.h"
@@ -20,6 +21,7 @@
 #include "persist/plain_bytes.h"
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/staged_dump.h"
+#include "persist/snapshot/warm_snapshot.h"
 #include "server_state/loaded_hashes.h"
 
 namespace cobnut {
@@ -41,10 +43,10 @@ std::string age_in_words(int64_t seconds) {
   return seconds == 1 ? "1 second" : to_text(std::max<int64_t>(seconds, 0)) + " seconds";
 }
 
-// Without save points and without the AOF, every start loads the same file.
+// If nothing saves, and there is no AOF, every start loads the same file.
 void warn_of_stale_dump(const Options& options, const std::string& path) {
   struct stat about {};
-  if (options.appendonly || !options.save.empty() || stat(path.c_str(), &about) != 0) return;
+  if (options.appendonly || saves_dump(options) || stat(path.c_str(), &about) != 0) return;
   log::warning("save",
                "%s was written %s ago, and no save point renews it: each start brings its old "
                "values back. Delete the file, or set save or appendonly",
@@ -124,11 +126,37 @@ Status DumpSaver::reload(const Reload& how) {
 
 Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint) {
   const OptionsReadGuard reads(server_.options);
-  const std::string path = dump_path(server_.options.current());
+  const Options& options = server_.options.current();
+  if (has_fresh_warm_snapshot(options) && load_warm_snapshot(checkpoint)) return Ok{};
+  const std::string path = dump_path(options);
   if (access(path.c_str(), F_OK) != 0) {
     if (errno == ENOENT) return Ok{};
     return Error{"cannot look for " + path + ": " + strerror(errno)};
   }
+  if (const Status loaded = load_file(path, checkpoint); !loaded.ok()) {
+    return Error{loaded.error() +
+                 "; to start without it, move the file away, or name another dbfilename"};
+  }
+  warn_of_stale_dump(options, path);
+  return Ok{};
+}
+
+// Returns false if it cannot be loaded. A cache then starts cold. After keys were dropped, no
+// replica may go on from the old offset.
+bool DumpSaver::load_warm_snapshot(std::optional<ReplicationCheckpoint>* checkpoint) {
+  const Status loaded = load_file(warm_snapshot_path(server_.options.current()), checkpoint);
+  if (!loaded.ok()) log::warning("save", "this start is cold: %s", loaded.error().c_str());
+  const std::span<Shard* const> shards = server_.shards.all();
+  lock_shards(server_, shards);
+  if (!loaded.ok()) drop_everything(server_);
+  if (loaded.ok() && drop_keys_of_former_stores(server_)) checkpoint->reset();
+  publish_all_memory(shards);
+  unlock_shards(server_, shards);
+  return loaded.ok();
+}
+
+Status DumpSaver::load_file(const std::string& path,
+                            std::optional<ReplicationCheckpoint>* checkpoint) {
   SaveState& saving = server_.saving;
   const int64_t began_ms = monotonic_clock_ms();
   saving.loading_began_s.store(now_s());
@@ -150,15 +178,11 @@ Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint
   set_aside_at_start(server_, true);
   publish_all_memory(shards);
   unlock_shards(server_, shards);
-  if (!loaded.ok()) {
-    return Error{loaded.error() +
-                 "; to start without it, move the file away, or name another dbfilename"};
-  }
+  RETURN_IF_ERROR(loaded);
   if (origin.is_whole()) *checkpoint = {origin.id, origin.offset, static_cast<uint16_t>(origin.db)};
   log::info("save", "%s is loaded keys=%llu ms=%lld", path.c_str(),
             static_cast<unsigned long long>(*loaded),
             static_cast<long long>(monotonic_clock_ms() - began_ms));
-  warn_of_stale_dump(server_.options.current(), path);
   return Ok{};
 }
 

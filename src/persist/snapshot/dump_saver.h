@@ -64,6 +64,8 @@ class DumpSaver final : public Saver {
   bool refuses_writes() const override;
 
  private:
+  bool load_warm_snapshot(std::optional<ReplicationCheckpoint>* checkpoint);
+  Status load_file(const std::string& path, std::optional<ReplicationCheckpoint>* checkpoint);
   uint64_t changes() const;  // since the start
   bool save_point_reached() const;
   void set_last_ok(bool is_ok);

@@ -38,6 +38,7 @@
 #include "replication/replica/snapshot_loader.h"
 #include "resp/reply_parser.h"
 #include "server_state/cluster_secret.h"
+#include "server_state/node_login.h"
 #include "server_state/replication.h"
 
 namespace cobnut::replication {
@@ -196,7 +197,7 @@ class MasterLink final : private PeerSocket::Owner {
   std::unique_ptr<ListedPeer> listed_;  // the master's entry in CLIENT LIST, while it is connected
   std::string handshake_input_;
   LineReader handshake_lines_;
-  std::vector<std::string> master_proofs_;  // the replies that would prove a secret in kProof
+  std::optional<NodeProofs> proofs_;  // The stage kProof has them.
   std::string sync_id_;
   int64_t sync_offset_ = 0;
   bool needs_full_sync_ = false;  // set when a command of the master has hit a damaged cold value

@@ -1,9 +1,6 @@
 // The part of MasterLink that logs in with the cluster's secret (server_state/node_login.h).
-#include <algorithm>
 #include <vector>
 
-#include "acl/node_user.h"
-#include "base/random.h"
 #include "rdb/origin.h"
 #include "replication/replica/master_link.h"
 #include "resp/request_encoder.h"
@@ -34,20 +31,13 @@ void MasterLink::challenge_answered(const std::string& line) {
   }
   if (!may_sync_from(master_.id, id)) return check_id(id);
 
-  const std::string nonce = random_hex(64);
-  std::vector<std::string> words = {"AUTH", std::string(acl::kNodeUser), "PROOF", nonce};
-  master_proofs_.clear();
-  for (const std::string& key : keys) {
-    words.push_back(node_proof(key, kProofOfReplica, challenge, nonce));
-    master_proofs_.push_back("+" + node_proof(key, kProofOfMaster, challenge, nonce));
-  }
+  const std::vector<std::string>& words = proofs_.emplace(keys, challenge).request;
   stage_ = Stage::kProof;
   socket_->send(encode_request(std::vector<Bytes>(words.begin(), words.end())));
 }
 
 void MasterLink::proof_answered(const std::string& line) {
-  const auto is_proof = [&](const std::string& proof) { return same_secret(line, proof); };
-  if (std::ranges::any_of(master_proofs_, is_proof)) return ask(Stage::kPort);
+  if (proofs_->accept(line)) return ask(Stage::kPort);
   home_.cluster_secret().logins_failed++;
   fail(line.starts_with('-') ? "it refuses the secret: " + line
                              : "it does not know the secret, so it is not the master");

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "executor/locks/all_shards_lock.h"
 #include "executor/locks/shard_guard.h"
@@ -106,7 +107,26 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
 // Each pass over the file has an object of its own, which forgets what it has read.
 Status SnapshotLoader::check(int file, const std::function<bool()>& goes_on) {
   auto bytes = FileBytes::take(dup(file));
-  return bytes.ok() ? check_dump(server_, **bytes, goes_on) : Error{bytes.error()};
+  RETURN_IF_ERROR(bytes);
+  Result<uint64_t> keys = check_dump(server_, **bytes, goes_on);
+  RETURN_IF_ERROR(keys);
+  return refuse_empty_master(*keys);
+}
+
+// Clients write to a master as soon as it is back, so it need not be quite empty. It stays refused
+// while they fill it. With a bus, an empty node becomes no master anyway.
+Status SnapshotLoader::refuse_empty_master(uint64_t its_keys) {
+  if (!server_.options.current().replica_refuses_empty_master || server_.cluster.has_bus() ||
+      checkpoint_.id == server_.replication.replication->stats().id)
+    return Ok{};
+  uint64_t own_keys = 0;
+  for (const Shard* shard : server_.shards) own_keys += shard->keyspace.stats().keys.get();
+  if (2 * its_keys >= own_keys && checkpoint_.id != refused_id_) return Ok{};
+  refused_id_ = checkpoint_.id;
+  return Error{"the master has a new history and " + to_text(its_keys) +
+               " keys, while this replica has " + to_text(own_keys) +
+               ". REPLICAOF NO ONE keeps them, and CONFIG SET replica-refuses-empty-master no "
+               "gives them up"};
 }
 
 // Returns null if there are no save points, or if the file cannot be written to disk.

@@ -67,6 +67,7 @@ class SnapshotLoader {
   void run(int file, uint64_t role_epoch);
   End load(int file, uint64_t role_epoch);
   Status check(int file, const std::function<bool()>& goes_on);
+  Status refuse_empty_master(uint64_t its_keys);
   std::unique_ptr<StagedDump> stage_dump(int file);
   End replace_all(int file, StagedDump* dump);
   Status load_keys(int file);
@@ -79,6 +80,7 @@ class SnapshotLoader {
   const Done done_;
   // The snapshot's replication id and offset. The loader's thread adds the selected database.
   ReplicationCheckpoint checkpoint_;
+  std::string refused_id_;  // the history that replica-refuses-empty-master has last refused
   Thread thread_;
   std::atomic<bool> stops_{false};
 };

@@ -1,4 +1,4 @@
-#include "cluster/key_migration/migrate_link.h"
+#include "peer/blocking_link.h"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -20,14 +20,14 @@ constexpr int64_t kLookMs = 50;  // how often a wait asks whether to give up
 
 }  // namespace
 
-void MigrateLink::close() {
+void BlockingLink::close() {
   if (tls_ != nullptr) std::exchange(tls_, nullptr)->send_close_notify();
   if (is_open()) ::close(std::exchange(fd_, -1));
   in_.clear();
   db = 0;
 }
 
-MigrateLink::Opening MigrateLink::open(const ConnectOptions& to) {
+BlockingLink::Opening BlockingLink::open(const ConnectOptions& to, const std::string& address) {
   using enum Opening;
   timeout_ms_ = to.timeout_ms;
   // An idle link is readable only if the target has closed it, or has sent what nobody asked for.
@@ -35,11 +35,11 @@ MigrateLink::Opening MigrateLink::open(const ConnectOptions& to) {
   const bool is_same_kind = (tls_ == nullptr) == (to.tls == nullptr);
   if (is_open() && is_same_kind && in_.empty() && poll(&idle, 1, 0) == 0) return kDone;
   close();
-  Result<std::vector<std::string>> addresses = addresses_of(to.host);
+  Result<std::vector<std::string>> addresses = addresses_of(address.empty() ? to.host : address);
   if (!addresses.ok()) return kFailed;
   Opening opening = kFailed;
-  for (const std::string& address : *addresses) {
-    opening = connect(to, address);
+  for (const std::string& each : *addresses) {
+    opening = connect(to, each);
     if (opening != kDone) continue;
     tune_tcp(fd_, 0);
     tls_ = with_tls_to(to.host, fd_, to.tls).tls;
@@ -48,7 +48,7 @@ MigrateLink::Opening MigrateLink::open(const ConnectOptions& to) {
   return opening;
 }
 
-MigrateLink::Opening MigrateLink::connect(ConnectOptions to, const std::string& address) {
+BlockingLink::Opening BlockingLink::connect(ConnectOptions to, const std::string& address) {
   to.host = address;
   Result<int> begun = begin_connecting(to);
   if (!begun.ok()) return Opening::kFailed;
@@ -65,7 +65,7 @@ MigrateLink::Opening MigrateLink::connect(ConnectOptions to, const std::string& 
   return Opening::kRefused;
 }
 
-bool MigrateLink::handshake() {
+bool BlockingLink::handshake() {
   while (tls_ != nullptr && !tls_->is_established()) {
     if (!may_go_on(tls_->handshake())) {
       close();
@@ -75,7 +75,7 @@ bool MigrateLink::handshake() {
   return true;
 }
 
-TlsSession::Step MigrateLink::send_some(Bytes bytes) {
+TlsSession::Step BlockingLink::send_some(Bytes bytes) {
   using enum TlsSession::Outcome;
   const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};
   if (tls_ != nullptr) return tls_->write({&piece, 1});
@@ -84,7 +84,7 @@ TlsSession::Step MigrateLink::send_some(Bytes bytes) {
   return {errno == EAGAIN ? kWantsWrite : kFailed};
 }
 
-TlsSession::Step MigrateLink::receive_some(std::span<char> room) {
+TlsSession::Step BlockingLink::receive_some(std::span<char> room) {
   using enum TlsSession::Outcome;
   if (tls_ != nullptr) return tls_->read(room.data(), room.size());
   const ssize_t got = recv(fd_, room.data(), room.size(), 0);
@@ -93,16 +93,16 @@ TlsSession::Step MigrateLink::receive_some(std::span<char> room) {
 }
 
 // Waits until the socket is ready for what the last read or write needs. Returns false on failure.
-bool MigrateLink::may_go_on(TlsSession::Outcome outcome) {
+bool BlockingLink::may_go_on(TlsSession::Outcome outcome) {
   using enum TlsSession::Outcome;
   if (outcome == kWantsRead) return await(POLLIN);
   if (outcome == kWantsWrite) return await(POLLOUT);
   if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty())
-    log::verbose("cluster", "the key migration link has failed: %s", tls_->why().c_str());
+    log::verbose("cluster", "a link to another server has failed: %s", tls_->why().c_str());
   return outcome == kDone;
 }
 
-bool MigrateLink::await(int16_t events) {
+bool BlockingLink::await(int16_t events) {
   const int64_t began_ms = monotonic_clock_ms();
   pollfd look{.fd = fd_, .events = events};
   for (int64_t left_ms = timeout_ms_; left_ms > 0 && !gives_up_();) {
@@ -112,9 +112,9 @@ bool MigrateLink::await(int16_t events) {
   return false;
 }
 
-void MigrateLink::add(std::span<const Bytes> argv) { append_request(out_, argv); }
+void BlockingLink::add(std::span<const Bytes> argv) { append_request(out_, argv); }
 
-bool MigrateLink::flush() {
+bool BlockingLink::flush() {
   const std::string bytes = std::exchange(out_, {});
   for (Bytes left = bytes; !left.empty();) {
     const TlsSession::Step step = send_some(left);
@@ -127,9 +127,9 @@ bool MigrateLink::flush() {
   return true;
 }
 
-std::optional<std::string> MigrateLink::read_line() {
-  constexpr size_t kReadBytes = 4096, kLineBytesMax = 2 * kReadBytes;
-  LineReader reader(kLineBytesMax);
+std::optional<std::string> BlockingLink::read_line(size_t bytes_max) {
+  constexpr size_t kReadBytes = 4096;
+  LineReader reader(bytes_max);
   Bytes unread = in_, found;
   for (ParseStatus status{}; (status = reader.next(&unread, &found)) != ParseStatus::kDone;) {
     if (status == ParseStatus::kMalformed) {
@@ -146,12 +146,16 @@ std::optional<std::string> MigrateLink::read_line() {
   }
   std::string line(found);
   in_.erase(0, in_.size() - unread.size());
-  // Any other line comes from a server that is not Redis. It must not count as having stored a key.
-  if (line != "+OK" && !line.starts_with('-')) {
-    close();
-    return std::nullopt;
-  }
   return line;
+}
+
+// Any other line comes from a server that is not Redis. It must not count as having stored a key.
+std::optional<std::string> BlockingLink::read_status() {
+  constexpr size_t kStatusBytesMax = 8192;
+  std::optional<std::string> line = read_line(kStatusBytesMax);
+  if (!line || *line == "+OK" || line->starts_with('-')) return line;
+  close();
+  return std::nullopt;
 }
 
 }  // namespace cobnut

@@ -1,5 +1,5 @@
-// The connection on which MIGRATE sends requests and reads one-line replies. Its calls block, and
-// fail after the timeout passes without progress. Only the thread of KeyMigrator uses it.
+// A connection to another server, for requests with one-line replies. Its calls block, and fail
+// after the timeout passes without progress. Owner: one thread, which is no event loop.
 #pragma once
 
 #include <cstdint>
@@ -16,13 +16,13 @@
 
 namespace cobnut {
 
-class MigrateLink {
+class BlockingLink {
  public:
   // A wait ends when `gives_up` returns true.
-  explicit MigrateLink(std::function<bool()> gives_up) : gives_up_(std::move(gives_up)) {}
-  ~MigrateLink() { close(); }
-  MigrateLink(const MigrateLink&) = delete;
-  MigrateLink& operator=(const MigrateLink&) = delete;
+  explicit BlockingLink(std::function<bool()> gives_up) : gives_up_(std::move(gives_up)) {}
+  ~BlockingLink() { close(); }
+  BlockingLink(const BlockingLink&) = delete;
+  BlockingLink& operator=(const BlockingLink&) = delete;
 
   enum class Opening : uint8_t {
     kDone,
@@ -31,9 +31,12 @@ class MigrateLink {
   };
 
   // The next three functions close the link if they fail.
-  Opening open(const ConnectOptions& to);  // connects, or reuses a connection that is still good
-  bool flush();                            // sends the requests that add() has buffered
-  std::optional<std::string> read_line();  // returns "+OK", or an error with its leading "-"
+  // Connects, or reuses a connection that is still good. It dials `address`, if that is given.
+  Opening open(const ConnectOptions& to, const std::string& address = {});
+  bool flush();  // sends the requests that add() has buffered
+  std::optional<std::string> read_line(size_t bytes_max);
+  // Returns "+OK", or an error with its leading "-". Any other line closes the link.
+  std::optional<std::string> read_status();
 
   void add(std::span<const Bytes> argv);
   bool is_open() const { return fd_ >= 0; }

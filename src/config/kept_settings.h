@@ -1,0 +1,62 @@
+// The settings that commands have changed under keep-settings, and their text. That is the content
+// of their file, and what the members of a group send each other. Pure.
+//
+//   cobnut-settings 1 EPOCH SERIAL ID
+//   KIND NAME STAMP FLAGS BASIS [VALUE]     one line for each setting, in the quotes of redis.conf
+//   checksum SHA1                           of all that stands before this line
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "config/settings.h"
+
+namespace cobnut {
+
+constexpr size_t kKeptSettingsBytesMax = 64 << 20;  // as for an aclfile
+
+struct SettingsVersion {
+  uint64_t epoch = 0;   // Each master of a group begins a new one. It is 0 outside of groups.
+  uint64_t serial = 0;  // It counts the changes within the epoch.
+  uint64_t id = 0;      // A random number tells two masters apart that have chosen one epoch.
+
+  std::string text() const;
+  static std::optional<SettingsVersion> of(Bytes text);
+  auto operator<=>(const SettingsVersion&) const = default;
+};
+
+struct KeptSetting {
+  SettingValue value;
+  uint64_t stamp = 0;  // It is higher for a later change.
+  // Whether it was changed on the server's own machine, which enable-protected-configs asks.
+  bool is_by_local_client = false;
+
+  // -- The other fields belong to one server, and do not travel.
+  bool is_forbidden = false;  // It changes a protected field, which this server does not allow.
+  // A digest of what this server's files said of the setting when it was kept, or one of these.
+  std::string basis = kUnknownBasis;
+  static constexpr char kUnknownBasis[] = "unknown", kEditedBasis[] = "edited";
+  static constexpr char kNewPasswordBasis[] = "new-password";  // Only requirepass was edited.
+
+  bool is_outranked() const { return basis == kEditedBasis || basis == kNewPasswordBasis; }
+  bool is_same_change(const KeptSetting& other) const {
+    return stamp == other.stamp && value == other.value;
+  }
+  bool operator==(const KeptSetting&) const = default;
+};
+
+struct KeptSettings {
+  SettingsVersion version;
+  std::map<SettingName, KeptSetting> entries;
+
+  KeptSettings shared_part() const;  // what the other members get
+  std::string text() const;
+  static Result<KeptSettings> of(Bytes text);  // No error shows a value.
+  bool operator==(const KeptSettings&) const = default;
+};
+
+std::string digest_of_value(const SettingValue& value);
+
+}  // namespace cobnut

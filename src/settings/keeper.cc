@@ -1,0 +1,298 @@
+#include "settings/keeper.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "config/archive_checks.h"
+#include "executor/publish_record.h"
+#include "settings/digests.h"
+
+namespace cobnut {
+namespace {
+
+constexpr size_t kSettingsJobsMax = 10'000;  // Each has a client that waits for it.
+constexpr std::chrono::milliseconds kSettingsTick{50};
+constexpr int64_t kSettingsRetryMs = 1000;
+constexpr size_t kNamesLoggedMax = 1000;  // bytes
+
+constexpr Bytes kVersionRecord = "settings";  // a replica set record
+
+// A new `dir` would leave the kept settings and the name of the aclfile behind.
+bool needs_restart(const SettingName& name) {
+  const Option* const option = name.option();
+  return option != nullptr &&
+         (name.name == "dir" || (!option->is_settable() && !is_archive_option(name.name)));
+}
+
+std::string names_for_log(const std::vector<std::string>& names) {
+  return names.empty() ? "nothing" : printable(join(names, ", "), kNamesLoggedMax);
+}
+
+// An edit of requirepass changes only the password of `default`. An edit of another line, such as
+// acl-pubsub-default, does not undo what a command has changed.
+SettingValues edits_to_apply(const Configuration& adopted, const Configuration& newer,
+                             const SettingValues& in_force) {
+  SettingValues edits = adopted.edits_in(newer);
+  for (auto& [name, value] : edits) {
+    const SettingValue now = value_in(in_force, name);
+    if (adopted.sets_only_password(name) && newer.sets_only_password(name)) {
+      value = newer.with_own_password(now);
+    } else if (adopted.entry(name) == newer.entry(name) && now != value_in(adopted.values, name)) {
+      value = now;
+    }
+  }
+  return edits;
+}
+
+// Takes the edits that need a restart out of `edits`. The report omits what is in force anyway.
+ReloadReport sort_edits(SettingValues& edits, const SettingValues& in_force) {
+  ReloadReport report;
+  std::erase_if(edits, [&](const auto& edit) {
+    const auto& [name, value] = edit;
+    if (value == value_in(in_force, name)) return false;
+    (needs_restart(name) ? report.needs_restart : report.applied).push_back(name.shown());
+    return needs_restart(name);
+  });
+  return report;
+}
+
+}  // namespace
+
+SettingsKeeper::SettingsKeeper(Server& server, const CommandLine& line, Configuration configuration,
+                               LedgerStart start)
+    : server_(server),
+      keeps_(start.keeps),
+      files_(line, std::move(configuration)),
+      ledger_(server, files_, std::move(start)),
+      sharing_(server, ledger_, [this] { return thread_.is_stopping(); }) {
+  server.settings.keeper = this;
+}
+
+// ---- The thread
+
+Status SettingsKeeper::start() {
+  if (!keeps_) return Ok{};
+  RETURN_IF_ERROR(ledger_.open());
+  const MutexLock lock(mutex_);
+  return start_thread_once();
+}
+
+Status SettingsKeeper::start_thread_once() {
+  if (has_thread_) return Ok{};
+  RETURN_IF_ERROR(thread_.start(
+      "settings", [this] { run(); }, ThreadKind::kBackground));
+  has_thread_ = true;
+  return Ok{};
+}
+
+void SettingsKeeper::stop() {
+  MutexLock lock(mutex_);
+  is_closed_ = true;
+  lock.unlock();
+  thread_.stop();
+}
+
+Status SettingsKeeper::post(std::function<void()> job) {
+  MutexLock lock(mutex_);
+  if (is_closed_) return Error{"ERR the server is stopping"};
+  if (jobs_.size() == kSettingsJobsMax) return Error{"TRYAGAIN too many changes of settings wait"};
+  if (const Status started = keeps_ ? Ok{} : start_thread_once(); !started.ok())
+    return Error{"ERR " + started.error()};
+  jobs_.push_back(std::move(job));
+  lock.unlock();
+  thread_.wake();
+  return Ok{};
+}
+
+std::function<void()> SettingsKeeper::take_job() {
+  const MutexLock lock(mutex_);
+  if (jobs_.empty()) return nullptr;
+  std::function<void()> job = std::move(jobs_.front());
+  jobs_.pop_front();
+  return job;
+}
+
+void SettingsKeeper::run() {
+  int64_t retry_ms = 0;
+  for (;;) {
+    const bool is_stopping = thread_.is_stopping();  // first: no job comes after that
+    ledger_.follow_files();
+    const std::function<void()> job = take_job();
+    if (job) job();
+    if (!job && is_stopping) return;
+    if (keeps_ && !is_stopping && server_.lifecycle.phase() <= Phase::kServing) {
+      if (monotonic_clock_ms() >= retry_ms) {
+        ledger_.retry();
+        retry_ms = monotonic_clock_ms() + kSettingsRetryMs;
+      }
+      if (server_.cluster.group != nullptr) sharing_.tick();
+    }
+    if (!job) keeps_ ? static_cast<void>(thread_.wait_for(kSettingsTick)) : thread_.wait();
+  }
+}
+
+// ---- Changes
+
+// A new requirepass replaces the passwords of `default`, so both are kept.
+Result<SettingValues> SettingsKeeper::plan(const Edit& edit) const {
+  SettingsDraft draft = ledger_.draft_now();
+  const std::string password = draft.options.requirepass;
+  Result<std::set<SettingName>> names = edit(draft);
+  RETURN_IF_ERROR(names);
+  if (draft.options.requirepass != password) {
+    acl::UserPointer& user = draft.users.at(kDefaultUserName.name);
+    user = std::make_shared<const acl::User>(user->with_password(draft.options.requirepass));
+    names->insert(kDefaultUserName);
+  }
+  const SettingValues values = values_of(draft.options, draft.users);
+  SettingValues changes;
+  for (const SettingName& name : *names) changes[name] = value_in(values, name);
+  return changes;
+}
+
+bool SettingsKeeper::shares_some(const SettingValues& changes) const {
+  return std::ranges::any_of(changes,
+                             [&](const auto& change) { return ledger_.is_shared(change.first); });
+}
+
+bool SettingsKeeper::are_shared_in_force(const SettingValues& changes) const {
+  const SettingsDraft now = ledger_.draft_now();
+  const SettingValues in_force = values_of(now.options, now.users);
+  return std::ranges::all_of(changes, [&](const auto& change) {
+    return !ledger_.is_shared(change.first) || change.second == value_in(in_force, change.first);
+  });
+}
+
+// A replica accepts the value that a shared setting has anyway, since tools set it at each member.
+Status SettingsKeeper::change(const Edit& edit, const SettingsAsker& asker) {
+  Result<SettingValues> changes = plan(edit);
+  RETURN_IF_ERROR(changes);
+  ledger_.look_at_files();
+  if (shares_some(*changes)) {
+    const Status leads = sharing_.lead();
+    if (leads.ok()) {
+      changes = plan(edit);  // The master may have learned of newer settings.
+      RETURN_IF_ERROR(changes);
+      return sharing_.change(ledger_.with_changes(*changes, asker), *changes, asker.id);
+    }
+    if (!leads.error().starts_with("READONLY") || !are_shared_in_force(*changes)) return leads;
+    std::erase_if(*changes, [&](const auto& change) { return ledger_.is_shared(change.first); });
+  }
+  return ledger_.commit(ledger_.with_changes(*changes, asker), *changes, asker.id);
+}
+
+Result<bool> SettingsKeeper::forget(const SettingName& name, const SettingsAsker& asker) {
+  if (ledger_.is_shared(name)) RETURN_IF_ERROR(sharing_.lead());
+  if (!ledger_.kept().entries.contains(name)) return false;
+  if (KeptSettings renewed = ledger_.with_renewed_deletion(name);
+      ledger_.is_shared(name) && renewed != ledger_.kept())
+    RETURN_IF_ERROR(sharing_.change(std::move(renewed), {}, asker.id));
+  const Configuration configuration = files_.adopted();
+  SettingValues changes;
+  if (name == kRequirepass && configuration.sets_only_password(kDefaultUserName)) {
+    const acl::UserPointer user = ledger_.draft_now().users.at(kDefaultUserName.name);
+    changes[kDefaultUserName] = configuration.with_own_password(user->text());
+  }
+  KeptSettings next = ledger_.without(ledger_.with_changes(changes, asker), name);
+  if (name.kind != SettingKind::kOption || name.option() != nullptr)
+    changes[name] = value_in(configuration.values, name);
+  RETURN_IF_ERROR(ledger_.is_shared(name) ? sharing_.change(std::move(next), changes, asker.id)
+                                          : ledger_.commit(std::move(next), changes, asker.id));
+  return true;
+}
+
+// ---- Reloads
+
+Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
+  const auto failure = [](Bytes why) {
+    return Error{"ERR " + as_one_line(why) + ". Nothing was changed"};
+  };
+  Result<Configuration> newer = files_.read();
+  if (!newer.ok()) return failure(newer.error());
+  const Configuration adopted = files_.adopted();
+  SettingsDraft draft = ledger_.draft_now();
+  const SettingValues in_force = values_of(draft.options, draft.users);
+  SettingValues edits = edits_to_apply(adopted, *newer, in_force);
+  ReloadReport report = sort_edits(edits, in_force);
+  if (newer->renames != adopted.renames) report.needs_restart.emplace_back("rename-command");
+
+  SettingValues changes = edits;
+  std::erase_if(changes,
+                [&](const auto& edit) { return edit.second == value_in(in_force, edit.first); });
+  Status applied = draft.take(changes, ledger_.rule_context(draft.options));
+  if (applied.ok()) applied = put_into_force(server_, changes, asker.id);
+  if (!applied.ok()) {
+    const std::string hint = report.needs_restart.empty() ? ""
+                                                          : ". These change only at a restart: " +
+                                                                names_for_log(report.needs_restart);
+    return failure(cause_in_reply(applied.error()) + hint);
+  }
+  files_.adopt(*newer, edits);
+  ledger_.follow_files();
+  for (const std::string& note : newer->notes) {
+    if (std::ranges::count(adopted.notes, note) == 0) log::warning("config", "%s", note.c_str());
+  }
+  log::info("config", "CONFIG RELOAD has applied %s. A restart is needed for %s",
+            names_for_log(report.applied).c_str(), names_for_log(report.needs_restart).c_str());
+  return report;
+}
+
+// ---- The main thread
+
+// Outside of a group the record may be that of a master, whose settings are its own.
+void SettingsKeeper::check_version_of_data() const {
+  const auto of_data = SettingsVersion::of(server_.replica_set_records.get(kVersionRecord));
+  const SettingsVersion own = ledger_.version();
+  if (!of_data || *of_data <= own) return;
+  if (server_.cluster.group == nullptr && own != SettingsVersion()) return;
+  log::warning(
+      "config",
+      "the data were written under kept settings that this server lacks. So the "
+      "configuration counts, and users that commands have deleted may be back%s",
+      server_.cluster.group != nullptr ? ", until another member has sent its settings" : "");
+}
+
+// A User never changes, so an equal list of pointers means equal users.
+void SettingsKeeper::renew_digests() {
+  constexpr int64_t kRenewMs = 1000;
+  if (monotonic_clock_ms() < digested_ms_ + kRenewMs) return;
+  digested_ms_ = monotonic_clock_ms();
+  const uint64_t options = server_.options.version();
+  acl::UserList users = server_.users.all();
+  if (std::exchange(digested_options_, options) == options && users == digested_users_) return;
+  digested_users_ = std::move(users);
+  const OptionsReadGuard reads(server_.options);
+  digests_.store(digests_of_settings(server_.options.current(), digested_users_));
+}
+
+void SettingsKeeper::tick() {
+  if (server_.cluster.shows_slots()) renew_digests();
+  note_version_in_data(false);
+}
+
+void SettingsKeeper::note_version_in_data(bool waits) {
+  const std::string text = server_.settings.kept.load() > 0 ? ledger_.version().text() : "";
+  if (!server_.replication.is_replica.load() && server_.lifecycle.has_data() &&
+      server_.replica_set_records.get(kVersionRecord) != text)
+    publish_record(server_, kVersionRecord, text, waits);
+}
+
+void SettingsKeeper::warn_of_edits() const {
+  if (server_.config_source.path.empty()) return;
+  Result<Configuration> newer = files_.read();
+  if (!newer.ok()) {
+    return log::warning("config", "SIGHUP reloads nothing, and CONFIG RELOAD would fail: %s",
+                        as_one_line(newer.error()).c_str());
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, value] : files_.adopted().edits_in(*newer)) names.push_back(name.shown());
+  if (names.empty()) return;
+  log::warning("config", "SIGHUP reloads nothing. Send CONFIG RELOAD to apply the edits of %s",
+               names_for_log(names).c_str());
+}
+
+}  // namespace cobnut

@@ -1,0 +1,89 @@
+#include "settings/option_changes.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "settings/requests.h"
+
+namespace cobnut {
+namespace {
+
+template <typename Predicate>
+bool names_option_that(std::span<const ConfigPair> pairs, Predicate holds) {
+  return std::ranges::any_of(pairs, [&](const ConfigPair& pair) {
+    const Option* const option = find_option(pair.first);
+    return option != nullptr && holds(*option);
+  });
+}
+
+bool are_pairs_kept(const Server& server, std::span<const ConfigPair> pairs) {
+  return keeps_settings(server) && names_option_that(pairs, [](const Option& option) {
+           return option.runtime >= Runtime::kLocal;
+         });
+}
+
+// Returns the options that the pairs have set.
+Result<std::set<SettingName>> set_pairs(Options& options, std::span<const ConfigPair> pairs,
+                                        bool is_local_client) {
+  RETURN_IF_ERROR(
+      config_set(options, pairs, allows(options.enable_protected_configs, is_local_client)));
+  std::set<SettingName> names;
+  for (const auto& [name, value] : pairs) {
+    if (find_option(name)->is_settable()) names.insert(name_of(*find_option(name)));
+  }
+  return names;
+}
+
+void warn_without_effect(const Options& before, const Options& after,
+                         std::span<const ConfigPair> pairs) {
+  const std::string ignored = newly_without_effect(before, after, pairs);
+  if (!ignored.empty())
+    log::warning("config", "CONFIG SET without effect here: %s", ignored.c_str());
+}
+
+void set_and_keep(Context& cx, Args args, std::span<const ConfigPair> pairs) {
+  const std::vector<std::pair<std::string, std::string>> owned(pairs.begin(), pairs.end());
+  const auto edit = [owned, is_local = cx.session->info().local](SettingsDraft& draft) {
+    return set_pairs(draft.options, std::vector<ConfigPair>(owned.begin(), owned.end()), is_local);
+  };
+  keep_change(cx, args, edit,
+              [owned, &server = cx.server, before = cx.server.options.current()](Reply& reply) {
+                warn_without_effect(before, server.options.current(),
+                                    std::vector<ConfigPair>(owned.begin(), owned.end()));
+                reply.ok();
+              });
+}
+
+}  // namespace
+
+// The AOF moves with `dir`. While data are read that is refused, at once.
+bool needs_shards_to_set(const Server& server, std::span<const ConfigPair> pairs) {
+  const auto needs_shards = [&](const Option& option) {
+    return concerns_shards(option) || (option.name == "dir" && server.lifecycle.has_data());
+  };
+  return !are_pairs_kept(server, pairs) && names_option_that(pairs, needs_shards);
+}
+
+void set_options(Context& cx, Args args, std::span<const ConfigPair> pairs) {
+  if (are_pairs_kept(cx.server, pairs)) return set_and_keep(cx, args, pairs);
+  Options before;
+  std::set<SettingName> names;
+  const auto edit = [&](Options& options) -> Status {
+    before = options;
+    Result<std::set<SettingName>> set = set_pairs(options, pairs, cx.session->info().local);
+    RETURN_IF_ERROR(set);
+    names = std::move(*set);
+    return Ok{};
+  };
+  const Status set =
+      change_options(cx.server, {.has_shards = names_option_that(pairs, concerns_shards)}, edit);
+  if (!set.ok()) return cx.reply.error(set.error());
+  warn_without_effect(before, cx.server.options.current(), pairs);
+  for (const SettingName& name : names) warn_of_unshared_change(cx.server, name);
+  cx.reply.ok();
+}
+
+}  // namespace cobnut

@@ -1,0 +1,19 @@
+// What CONFIG SET does, also under its other names.
+#pragma once
+
+#include <span>
+
+#include "command_api/command.h"
+#include "config/config_command.h"
+
+namespace cobnut {
+
+struct Server;
+
+// Whether set_options() must be called with all shards held.
+bool needs_shards_to_set(const Server& server, std::span<const ConfigPair> pairs);
+
+// Sets all of these options or none, and replies. REQUIRES: the command runs on its client's loop.
+void set_options(Context& cx, Args args, std::span<const ConfigPair> pairs);
+
+}  // namespace cobnut

@@ -1,0 +1,92 @@
+#include "settings/requests.h"
+
+#include <memory>
+#include <utility>
+
+#include "acl/node_user.h"
+#include "base/log.h"
+#include "base/quoting.h"
+#include "base/text.h"
+#include "executor/waits/reply_gate.h"
+
+namespace cobnut {
+
+void defer_to_keeper(Context& cx, Args args, SettingsJob job) {
+  if (cx.client.never_waits || cx.server.settings.keeper == nullptr) {
+    return cx.reply.error("ERR " + to_upper(cx.spec.name) +
+                          " has to wait for the disk, so it cannot be part of a transaction");
+  }
+  SettingsKeeper& keeper = *cx.server.settings.keeper;
+  const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  const auto answer = [deferred](Result<DeferredReply::Write> done, bool is_new_version) {
+    deferred->post([&home = deferred->home(), &session = deferred->session(), is_new_version,
+                    done = std::move(done)](Reply& reply) mutable {
+      done.ok() ? (*done)(reply) : reply.error(done.error());
+      if (is_new_version && home.server.cluster.group != nullptr &&
+          !home.server.replication.is_replica.load())
+        need_all_changes(session, home.server, kAwaitsBackups);  // I55
+      if (session.info().has_new_rights()) home.server.users.review(session);
+    });
+  };
+  const SettingsAsker asker{cx.client.id, cx.session->info().local};
+  const Status posted = keeper.post([&keeper, asker, answer, job = std::move(job)] {
+    const SettingsVersion before = keeper.ledger().version();
+    Result<DeferredReply::Write> done = job(keeper, asker);
+    const bool is_new_version = done.ok() && keeper.ledger().version() != before;
+    if (is_new_version) keeper.note_version_in_data(true);
+    answer(std::move(done), is_new_version);
+  });
+  if (!posted.ok()) answer(Error{posted.error()}, false);
+}
+
+void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredReply::Write then) {
+  if (!then) then = [](Reply& reply) { reply.ok(); };
+  defer_to_keeper(
+      cx, args,
+      [edit = std::move(edit), then = std::move(then)](
+          SettingsKeeper& keeper, const SettingsAsker& asker) -> Result<DeferredReply::Write> {
+        RETURN_IF_ERROR(keeper.change(edit, asker));
+        return then;
+      });
+}
+
+void warn_of_unshared_change(const Server& server, const SettingName& name) {
+  if (server.cluster.group == nullptr || name.runtime() != Runtime::kShared) return;
+  // A user's name may be a password that was typed in the wrong place.
+  const std::string shown = name.kind == SettingKind::kUser ? "a user" : name.shown();
+  log::warning("config",
+               "the change of %s reaches no other member, and a restart or a failover undoes it: "
+               "set keep-settings yes",
+               shown.c_str());
+}
+
+void note_files_in_force(Server& server, const Options& options, const acl::UserList& users) {
+  if (server.settings.keeper == nullptr) return;
+  server.settings.keeper->files().adopt_equal(values_of(options, users));
+  if (keeps_settings(server)) static_cast<void>(server.settings.keeper->post([] {}));  // wakes it
+}
+
+void answer_member(Context& cx, Args args) {
+  if (cx.server.clients.user_name(cx.session->info()) != acl::kNodeUser)
+    return cx.reply.error("NOPERM only a member that has proved the group's secret may send this");
+  if (!keeps_settings(cx.server) || cx.server.cluster.group == nullptr)
+    return cx.reply.error("ERR it needs keep-settings yes");
+  if (args[1] == kGetSettings)
+    return cx.reply.simple(
+        in_quotes(cx.server.settings.keeper->ledger().kept().shared_part().text()));
+  if (args[1] != kCheckSettings && args[1] != kPutSettings) return cx.reply.error(err::kSyntax);
+  const auto job = [checks = args[1] == kCheckSettings, text = std::string(args[2])](
+                       SettingsKeeper& keeper,
+                       const SettingsAsker&) -> Result<DeferredReply::Write> {
+    if (checks) {
+      RETURN_IF_ERROR(keeper.sharing().answer_check(text));
+      return DeferredReply::Write([](Reply& reply) { reply.ok(); });
+    }
+    Result<SettingsVersion> saved = keeper.sharing().answer_put(text);
+    RETURN_IF_ERROR(saved);
+    return DeferredReply::Write([version = saved->text()](Reply& reply) { reply.simple(version); });
+  };
+  defer_to_keeper(cx, args, job);
+}
+
+}  // namespace cobnut

@@ -1,0 +1,212 @@
+#include "settings/sharing.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/numbers.h"
+#include "base/quoting.h"
+#include "base/random.h"
+#include "base/text.h"
+
+namespace cobnut {
+namespace {
+
+// A difference stays in the view for a quarter of a second after it is mended.
+constexpr int64_t kSharingPauseMs = 300, kSharingRetryMs = 1000;
+
+std::string address_of_member(const PeerView& member) {
+  return printable(member.host) + ":" + to_text(member.port != 0 ? member.port : member.tls_port);
+}
+
+std::vector<PeerView> reachable_members(const GroupView& view) {
+  std::vector<PeerView> members = view.peers;
+  std::erase_if(members, [](const PeerView& peer) {
+    return peer.is_myself || !peer.is_member || !peer.is_reachable;
+  });
+  return members;
+}
+
+// Its text must be a signed number.
+SettingsVersion first_version_after(uint64_t epoch) { return {epoch + 1, 0, secure_random() >> 1}; }
+
+bool has_other_version(const PeerView& member) {
+  return std::ranges::count(member.differences, kSharedSettings) > 0;
+}
+
+}  // namespace
+
+// ---- The master
+
+Status Sharing::check_role(const GroupView& view) const {
+  const PeerView* const master = view.master_peer();
+  if (master != nullptr && !master->is_myself) {
+    return Error{"READONLY the group shares this setting: change it at the master, " +
+                 address_of_member(*master)};
+  }
+  if (master == nullptr || !server_.leads(monotonic_clock_ms()) || server_.hands_over())
+    return Error{"MASTERDOWN the group shares this setting, and has no master now"};
+  return Ok{};
+}
+
+Status Sharing::lead() {
+  const FailoverGroup::View view = server_.cluster.group->view();
+  const Term term{server_.replication.role_epoch.load(), view->epoch};
+  RETURN_IF_ERROR(check_role(*view));
+  if (term_ == term) return Ok{};
+  RETURN_IF_ERROR(begin_epoch(*view));
+  term_ = term;
+  return Ok{};
+}
+
+// A majority has each acknowledged change, so one of these answers has them all. Settings of the
+// epoch 0 were made outside of the group, and only the first master's count.
+Status Sharing::begin_epoch(const GroupView& view) {
+  KeptSettings newest = ledger_.kept().shared_part();
+  size_t answers = 1;
+  std::string obstacle = "a member does not answer";
+  for (const PeerView& member : reachable_members(view)) {
+    Result<KeptSettings> its = get(member);
+    if (!its.ok()) {
+      obstacle = address_of_member(member) + ": " + its.error();
+      continue;
+    }
+    answers++;
+    if (its->version.epoch > 0 && its->version > newest.version) newest = std::move(*its);
+  }
+  if (newest.version.epoch == 0 && answers < view.members)
+    return Error{"ERR settings are shared only once every member supports that; " + obstacle};
+  if (answers < view.majority)
+    return Error{"TRYAGAIN most members do not tell their settings; " + obstacle};
+  newest.version = first_version_after(newest.version.epoch);
+  RETURN_IF_ERROR(ledger_.receive(newest));
+  silent_.clear();
+  if (spread(view).ok()) return Ok{};
+  return Error{"TRYAGAIN most members do not save the group's settings"};
+}
+
+Status Sharing::change(KeptSettings next, const SettingValues& changes, uint64_t asking_id) {
+  const FailoverGroup::View view = server_.cluster.group->view();
+  RETURN_IF_ERROR(check_at_members(*view, next));
+  RETURN_IF_ERROR(check_role(*server_.cluster.group->view()));
+  RETURN_IF_ERROR(ledger_.commit(std::move(next), changes, asking_id));
+  return spread(*view);
+}
+
+Status Sharing::check_at_members(const GroupView& view, const KeptSettings& next) {
+  const KeptSettings before = ledger_.kept();
+  KeptSettings proposed = next.shared_part();
+  std::erase_if(proposed.entries, [&](const auto& named) {
+    const auto known = before.entries.find(named.first);
+    return known != before.entries.end() && known->second.is_same_change(named.second);
+  });
+  const std::string text = proposed.text();
+  size_t answers = 1;
+  silent_.clear();
+  for (const PeerView& member : reachable_members(view)) {
+    const MemberAnswer answer = ask_member(server_, member, kCheckSettings, text, gives_up_);
+    if (answer.kind == MemberAnswer::Kind::kRefuses)
+      return Error{"ERR the member " + address_of_member(member) + " refuses: " + answer.text};
+    if (!answer.accepts()) silent_.insert(member.id);
+    answers += answer.accepts();
+  }
+  if (answers >= view.majority) return Ok{};
+  return Error{"NOREPLICAS most members of the group do not answer, so nothing was changed"};
+}
+
+// A successor reads the settings only after this master has lost its lease. So it finds the change
+// if the lease still holds here.
+Status Sharing::spread(const GroupView& view) {
+  const std::string text = ledger_.kept().shared_part().text();
+  size_t copies = 1;
+  for (const PeerView& member : reachable_members(view))
+    copies += !silent_.contains(member.id) && put(member, text);
+  if (copies >= view.majority && check_role(*server_.cluster.group->view()).ok()) return Ok{};
+  return Error{"INDETERMINATE the setting is changed here, but the next master may lack it"};
+}
+
+// Returns true if the member has saved this master's version.
+bool Sharing::put(const PeerView& member, const std::string& text) {
+  const MemberAnswer answer = ask_member(server_, member, kPutSettings, text, gives_up_);
+  const auto version = answer.accepts() ? SettingsVersion::of(answer.text) : std::nullopt;
+  if (version && *version > ledger_.version())
+    highest_epoch_ = std::max(highest_epoch_, version->epoch);
+  return version == ledger_.version();
+}
+
+Result<KeptSettings> Sharing::get(const PeerView& member) {
+  const MemberAnswer answer = ask_member(server_, member, kGetSettings, "?", gives_up_);
+  if (!answer.accepts()) return Error{answer.text};
+  const std::optional<std::vector<std::string>> words = split_quoted(answer.text);
+  if (!words || words->size() != 1) return Error{"its reply is malformed"};
+  return KeptSettings::of(words->front());
+}
+
+// ---- Upkeep
+
+void Sharing::tick() {
+  const FailoverGroup::View view = server_.cluster.group->view();
+  if (!view->is_master()) {
+    if (monotonic_clock_ms() >= next_try_ms_) catch_up(*view);
+  } else if (check_role(*view).ok()) {
+    const bool is_new_term = logged_obstacle_.empty() &&
+                             term_ != Term{server_.replication.role_epoch.load(), view->epoch};
+    if (is_new_term || monotonic_clock_ms() >= next_try_ms_) tick_as_master(*view);
+  }
+}
+
+// A member with a higher version has it from another group, or from a master that no majority has
+// heard. This master's settings replace those.
+void Sharing::tick_as_master(const GroupView& view) {
+  if (const Status leads = lead(); !leads.ok()) {
+    const std::string obstacle = cause_in_reply(leads.error());
+    if (std::exchange(logged_obstacle_, obstacle) != obstacle)
+      log::warning("config", "shared settings cannot change: %s", obstacle.c_str());
+    next_try_ms_ = monotonic_clock_ms() + kSharingRetryMs;
+    return;
+  }
+  logged_obstacle_.clear();
+  const SettingsVersion before = ledger_.version();
+  if (const SettingValues edited = ledger_.edited_shared(); !edited.empty())
+    static_cast<void>(ledger_.commit(ledger_.with_changes(edited, {}), {}, 0));
+  if (const uint64_t epoch = std::exchange(highest_epoch_, 0); epoch >= before.epoch) {
+    KeptSettings own = ledger_.kept();
+    own.version = first_version_after(epoch);
+    static_cast<void>(ledger_.receive(own));
+  }
+  for (const PeerView& member : reachable_members(view)) {
+    if (!has_other_version(member) && ledger_.version() == before) continue;
+    const bool has_saved = put(member, ledger_.kept().shared_part().text());
+    next_try_ms_ = monotonic_clock_ms() + (has_saved ? kSharingPauseMs : kSharingRetryMs);
+  }
+}
+
+// Without a master, any member may have the newest settings. So a candidate has them before it
+// wins.
+void Sharing::catch_up(const GroupView& view) {
+  for (const PeerView& member : reachable_members(view)) {
+    if (!has_other_version(member) || (view.master && member.id != view.master_peer()->id))
+      continue;
+    Result<KeptSettings> its = get(member);
+    if (its.ok() && its->version.epoch > 0 && its->version > ledger_.version())
+      static_cast<void>(ledger_.receive(*its));
+    next_try_ms_ = monotonic_clock_ms() + kSharingPauseMs;
+  }
+}
+
+// ---- The requests of other members
+
+Status Sharing::answer_check(Bytes text) const {
+  Result<KeptSettings> proposed = KeptSettings::of(text);
+  return proposed.ok() ? ledger_.check(*proposed) : Error{"ERR " + proposed.error()};
+}
+
+Result<SettingsVersion> Sharing::answer_put(Bytes text) {
+  Result<KeptSettings> shared = KeptSettings::of(text);
+  if (!shared.ok()) return Error{"ERR " + shared.error()};
+  if (shared->version > ledger_.version()) RETURN_IF_ERROR(ledger_.receive(*shared));
+  if (!ledger_.is_saved()) return Error{"ERR the settings cannot be saved"};
+  return ledger_.version();
+}
+
+}  // namespace cobnut
