@@ -9,6 +9,7 @@ partitions, FAILOVER. Each group has a seed, which chooses its shape and its fau
 
     tests/run failover random_faults --rounds 300 --seed 7
     tests/run failover random_faults_with_store --store-rounds 50
+    tests/run failover random_settings --settings-rounds 200
 
 In each round of `judge`, one member of a new group fails and never recovers. The seed chooses the fault, the shape and
 the victim. `fault_table` measures the master's faults beside Valkey. `no_false_alarm` has heavy load and no fault.
@@ -33,7 +34,10 @@ from .random_faults import scenarios
 from .random_faults.hosts import Hosts
 from .random_faults.rounds import Plan
 
-ROUNDS_OF_GROUP: dict[Scenario, int] = {scenarios.random_faults: 20, scenarios.random_faults_with_store: 10}
+# The option that has a scenario's rounds, and how many of them one group plays.
+ROUNDS: dict[Scenario, tuple[str, int]] = {scenarios.random_faults: ("rounds", 20),
+                                           scenarios.random_faults_with_store: ("store_rounds", 10),
+                                           scenarios.random_settings: ("settings_rounds", 20)}
 
 
 def find_scenarios() -> dict[str, Scenario]:
@@ -56,10 +60,10 @@ def cases_of(case: Case, options: argparse.Namespace) -> list[Case]:
     if case.scenario not in scenarios.SCENARIOS:
         return [case]
     case = case._replace(make_fixture=functools.partial(Hosts, options.binary, timeout_ms=options.timeout))
-    if case.scenario not in ROUNDS_OF_GROUP:
+    if case.scenario not in ROUNDS:
         return [case]
-    rounds = options.rounds if case.scenario is scenarios.random_faults else options.store_rounds
-    step = ROUNDS_OF_GROUP[case.scenario]
+    option, step = ROUNDS[case.scenario]
+    rounds = getattr(options, option)
     plans = [Plan(seed, min(step, rounds - first)) for seed, first in enumerate(range(0, rounds, step), options.seed)]
     return [case._replace(title=f"{case.title} with {plan}", arguments=[plan]) for plan in plans]
 
@@ -69,6 +73,7 @@ def main() -> int:
     add = runner.add_argument
     add("--rounds", type=positive, default=100, help="of random_faults; each has at least one fault")
     add("--store-rounds", type=positive, default=50, help="of random_faults_with_store")
+    add("--settings-rounds", type=positive, default=200, help="of random_settings")
     add("--seed", type=int, default=random.randrange(1_000_000), help="of the first group")
     add("--timeout", type=positive, default=1000, metavar="MS", help="cluster-node-timeout of random faults")
     judged.add_options(runner)

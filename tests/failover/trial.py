@@ -41,3 +41,12 @@ def test_try_failover(group: Group) -> None:
         until("the group has kept the key", lambda: answers(port + 3, b"paid", "GET", "cart:1"))
     for log in glob.glob(os.path.join(folder, "*", "cobnut.log")):
         check_log(log)
+
+
+def test_try_failover_keeps_settings(group: Group) -> None:
+    """with --keep-settings the trial gives its members a secret, and they share a new user"""
+    port = group.free_port(9)
+    words = [group.binary, "--try-failover", "--port", str(port), "--requirepass", PASSWORD, "--keep-settings", "yes"]
+    with started(words, group.folder, LAST_WORDS):
+        until("the user is made", lambda: answers(port + 3, b"OK", "ACL", "SETUSER", "app", "on", ">pw"))
+        until("each member admits it", lambda: all(answers(port + i, b"OK", "AUTH", "app", "pw") for i in range(3)))

@@ -15,6 +15,7 @@ from . import balancer, blocks, lags
 from .clients import LEDGERS, Clients, OwnPortCaller
 from .hosts import DROPPED, Hosts
 from .rounds import Plan, Rounds
+from .settings_rounds import SettingsRounds
 from .store_rounds import StoreRounds
 
 
@@ -28,6 +29,12 @@ def random_faults(group: Hosts, plan: Plan) -> Counts:
 def random_faults_with_store(group: Hosts, plan: Plan) -> Counts:
     """the same with maps before PostgreSQL, a search index and the tier"""
     return Counts(StoreRounds(group, plan).play())
+
+
+@entry("--settings-rounds 5 --seed 0 --timeout 2000", seconds=20)
+def random_settings(group: Hosts, plan: Plan) -> Counts:
+    """rounds of faults while shared settings change: each later master has every acknowledged change"""
+    return Counts(SettingsRounds(group, plan).play())
 
 
 @contextlib.contextmanager
@@ -80,5 +87,5 @@ def check_finds_stale_read(group: Hosts) -> None:
         clients.check()
 
 
-SCENARIOS: list[Scenario] = [random_faults, random_faults_with_store, check_finds_lost_write, check_finds_stale_read,
-                             *lags.SCENARIOS, *blocks.SCENARIOS, balancer.haproxy]
+SCENARIOS: list[Scenario] = [random_faults, random_faults_with_store, random_settings, check_finds_lost_write,
+                             check_finds_stale_read, *lags.SCENARIOS, *blocks.SCENARIOS, balancer.haproxy]

@@ -13,7 +13,7 @@ from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
 from . import (browser_cluster, browser_health, browser_keys, client_loads, cluster_view, console, details, exporter,
-               flushes, health, keys, log, maps, memory_limits, port, prefixes, readiness)
+               flushes, health, keys, log, maps, memory_limits, port, prefixes, readiness, settings)
 
 SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.limits, port.probes, port.console_data,
                    port.paths, maps.map_figures, details.plotted_series, details.settings_and_schemas, log.log_figures,
@@ -21,7 +21,8 @@ SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.
                    *flushes.SCENARIOS, *memory_limits.SCENARIOS, prefixes.heaviest_prefixes,
                    exporter.prometheus, console.browser, browser_cluster.browser_cluster, browser_keys.browser_keys,
                    browser_health.browser_health, browser_health.browser_health_phone, browser_health.browser_refusals,
-                   client_loads.heaviest_clients, exporter.newer_series])
+                   client_loads.heaviest_clients, exporter.newer_series,
+                   settings.unlike_nodes, settings.browser_settings])
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=25, sanitizers=SANITIZERS)
 
 
