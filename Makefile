@@ -134,6 +134,7 @@ install-files: check-paths
 	@install -D -m 644 conf/cobnut.1 "$$ROOT/share/man/man1/cobnut.1"
 	@install -D -m 644 conf/cobnut.bash "$$ROOT/share/bash-completion/completions/cobnut"
 	@install -D -m 644 conf/reference.toml "$$ROOT/share/doc/cobnut/reference.toml"
+	@install -D -m 644 conf/durable.toml "$$ROOT/share/doc/cobnut/durable.toml"
 	@test $(SCOPE) = user || install -D -m 644 conf/systemd/sysusers.conf "$$ROOT/lib/sysusers.d/cobnut.conf"
 	@install -D -m 644 conf/systemd/$(SCOPE)/cobnut.service "$$ROOT/$(SERVICE)"
 	@sed -i 's|/usr/local/etc/|$(SYSCONFDIR)/|; s|/usr/local/bin/|$(PREFIX)/bin/|' "$$ROOT/$(SERVICE)"
@@ -141,7 +142,8 @@ install-files: check-paths
 
 uninstall: check-paths ## remove what `make install` with the same PREFIX installed; a changed configuration stays
 	@rm -f "$$ROOT/bin/cobnut" "$$ROOT/share/man/man1/cobnut.1" "$$ROOT/share/bash-completion/completions/cobnut" \
-	  "$$ROOT/share/doc/cobnut/reference.toml" "$$ROOT/lib/sysusers.d/cobnut.conf" "$$ROOT/$(SERVICE)" \
+	  "$$ROOT/share/doc/cobnut/reference.toml" "$$ROOT/share/doc/cobnut/durable.toml" \
+	  "$$ROOT/lib/sysusers.d/cobnut.conf" "$$ROOT/$(SERVICE)" \
 	  "$$ROOT/bin/cobnut-store" "$$ROOT/include/cobnut/store.h" "$$ROOT/share/doc/cobnut/file_store.c"
 	@if cmp -s conf/cobnut.toml "$$CONFIG/cobnut.toml"; then rm "$$CONFIG/cobnut.toml"; fi
 	@rmdir --ignore-fail-on-non-empty "$$ROOT/share/doc/cobnut" "$$ROOT/include/cobnut" "$$CONFIG" 2>/dev/null || true

@@ -5,6 +5,7 @@ A server is started with the words that the installed service or the image start
 import json
 import os
 import pathlib
+import pwd
 import re
 import select
 import shutil
@@ -13,7 +14,7 @@ import subprocess
 import time
 import unittest
 
-from tests.harness import HOST, ROOT, Fixture, Runner, Server, Suite, crashes, until
+from tests.harness import HOST, ROOT, Fixture, Runner, Server, Suite, crashes, resp, until
 from tests.harness.marks import needs
 from tests.harness.needs import library, program
 from tests.harness.runner import tests_in
@@ -40,18 +41,36 @@ class Service(Server):
     """A server that has the command line of a service, and tells us as it tells systemd that it is ready."""
 
     def words(self) -> list[str]:
-        return [self.program, *self.flags, "--bind", HOST, "--port", str(self.port), "--http-port", "0",
+        return [*self.wrapper, self.program, *self.flags, "--bind", HOST, "--port", str(self.port), "--http-port", "0",
                 "--supervised", "systemd"]
 
     def start(self) -> None:
         path = self.environment["NOTIFY_SOCKET"] = os.path.join(self.folder, "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             manager.bind(path)
+            os.chmod(path, 0o666)  # The server may run as another user.
             super().start()
             until(f"{self.name} notifies or ends",
                   lambda: select.select([manager], [], [], 0)[0] or not self.is_running())
             self.check_running()
             assert (said := manager.recv(1024)).startswith(b"READY=1"), said
+        os.unlink(path)
+
+    def restart(self) -> None:
+        self.terminate()
+        self.start()
+
+    def option(self, name: str) -> str:
+        return self.ask("CONFIG", "GET", name)[1].decode()
+
+
+def edit(file: pathlib.Path, old: str, new: str) -> None:
+    """Changes a read-only file, as its administrator does."""
+    text, mode = file.read_text(encoding="utf-8"), file.stat().st_mode
+    assert text.count(old) == 1, f"{file} must have `{old}` once"
+    file.chmod(0o600)
+    file.write_text(text.replace(old, new), encoding="utf-8")
+    file.chmod(mode)
 
 
 def values_of(unit: str, name: str) -> list[str]:
@@ -126,6 +145,7 @@ class InstallTest(Fixture, unittest.TestCase):
         output("dpkg-deb", "-x", package, self.path("root"))
         self.check_server([self.path("root/usr/bin/cobnut"), self.path("root/etc/cobnut/cobnut.toml")])
         self.check_stores(self.path("root/usr"))
+        self.assertEqual(read(self.path("root/usr/share/doc/cobnut/durable.toml")), read(ROOT, "conf/durable.toml"))
         self.check_crash_report(self.path("root/usr/bin/cobnut"))
 
         version = output("dpkg-deb", "-f", package, "Version").strip()
@@ -234,6 +254,100 @@ class InstallTest(Fixture, unittest.TestCase):
     def test_service_of_one_user(self) -> None:
         self.make("install-files", PREFIX=self.path(".local"))
         self.check_service(self.path(".local/share/systemd/user/cobnut.service"), "--user")
+
+    def confined_service(self, line: str) -> tuple[Service, pathlib.Path]:
+        """Starts the installed service with this line of its configuration uncommented. It cannot write that file."""
+        self.make("install-files", PREFIX=self.path("local"))
+        [command] = values_of(read(self.path("local/lib/systemd/system/cobnut.service")), "ExecStart")
+        binary, *flags = command.split()
+        file = pathlib.Path(flags[0])
+        edit(file, f"# {line}", line)
+        file.chmod(0o444)
+        file.parent.chmod(0o555)
+        self.endings.callback(file.parent.chmod, 0o755)
+        server = self.adopt(Service(binary, flags, parent=self.folder))
+        if os.geteuid() == 0:  # Modes do not hold root back.
+            user = pwd.getpwnam("nobody")
+            os.chmod(self.folder, 0o755)
+            os.chown(server.folder, user.pw_uid, user.pw_gid)
+            server.wrapper = ["setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}", "--clear-groups",
+                              "--no-new-privs", "--pdeathsig=keep"]
+        server.start()
+        return server, file
+
+    @needs(program("setpriv"))
+    def test_service_keeps_settings(self) -> None:
+        """The service cannot rewrite its configuration, but keeps its changes and reloads an edit."""
+        server, file = self.confined_service("keep-settings = true")
+        text = file.read_bytes()
+        server.order("ACL", "SETUSER", "shop", "on", ">pw", "~*", "+@all")
+        server.order("MAP.SET", "page:*", "ttl", "5m")
+        server.order("CONFIG", "SET", "maxclients", 500)
+        self.assertIn("Permission denied", resp.as_text(server.ask("CONFIG", "REWRITE")))
+        self.assertEqual(file.read_bytes(), text)
+
+        def check_changes() -> None:
+            with server.client("shop") as client:
+                client.ok("SET page:1 text")
+                self.assertGreater(client.call("TTL", "page:1"), 0)
+            self.assertEqual(server.option("maxclients"), "500")
+
+        server.restart()
+        check_changes()
+        self.assertEqual(os.stat(os.path.join(server.folder, "settings.kept")).st_mode & 0o777, 0o600)
+        edit(file, "# timeout = 300", "timeout = 300")
+        self.assertEqual(server.ask("CONFIG", "RELOAD"), [b"applied", [b"timeout"], b"needs-restart", []])
+        self.assertEqual(server.option("timeout"), "300")
+        check_changes()
+        server.terminate()
+
+    @needs(program("setpriv"))
+    def test_service_restarts_warm(self) -> None:
+        """The keys of the service outlive a stop, and a later crash brings no old value back."""
+        server, _ = self.confined_service('warm-restart = "5m"')
+        server.order("MSET", "price", "old", "other", "old")
+        server.restart()
+        self.assertEqual(server.ask("MGET", "price", "other"), [b"old", b"old"])
+        server.order("SET", "price", "new")
+        server.kill()
+        server.start()
+        self.assertEqual(server.ask("DBSIZE"), 0)
+        server.terminate()
+
+    def test_durable_configuration(self) -> None:
+        """durable.toml starts without a warning, and its keys and users outlive a crash."""
+        self.make("install-files", PREFIX=self.path("local"))
+        # A low `ulimit -n` would cause a warning about the default of maxclients.
+        flags = [self.path("local/share/doc/cobnut/durable.toml"), "--maxclients", "100"]
+        server = self.add(Service(self.binary, flags, parent=self.folder))
+        self.assertNotRegex(server.log(), "(?i)warning")
+        self.assertEqual(server.option("maxmemory-policy"), "noeviction")
+        self.assertRegex(server.option("client-output-buffer-limit"), r"^normal [1-9]\d* 0 0 slave [1-9]")
+        server.order("SET", "job", "waits")
+        server.order("ACL", "SETUSER", "shop", "on", ">pw", "~*", "+@all")
+        server.kill()
+        server.start()
+        with server.client("shop") as client:
+            self.assertEqual(client.call("GET", "job"), b"waits")
+        server.terminate()
+
+    def test_examples_of_the_durable_configuration(self) -> None:
+        """durable.toml passes --check-config with all of its examples uncommented."""
+        text = re.sub(r"^# (?=\[|[a-z-]+ = )", "", read(ROOT, "conf/durable.toml"), flags=re.MULTILINE)
+        port = self.free_port(4)
+        # The check writes to the archive, and may look for the members. So all of them must be on this machine.
+        for example, ours in {"/etc/cobnut": self.folder, "s3://bucket/shop": self.path("archive"),
+                              "10.0.0.": "127.0.0.", "6379": str(port), "6380": str(port + 1),
+                              "9121": str(port + 2)}.items():
+            self.assertIn(example, text)
+            text = text.replace(example, ours)
+        os.mkdir(self.path("archive"))
+        for name, content in {"durable.toml": text, "secret": "the secret of this group\n", "credentials":
+                              "[default]\naws_access_key_id = id\naws_secret_access_key = key\n"}.items():
+            pathlib.Path(self.path(name)).write_text(content, encoding="utf-8")
+            os.chmod(self.path(name), 0o600)
+        said = output(self.binary, "--check-config", self.path("durable.toml"), "--dir", self.folder)
+        self.assertNotRegex(said, "(?i)warning")
 
     def test_only_a_changed_configuration_stays(self) -> None:
         prefix = self.path("local")
