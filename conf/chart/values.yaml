@@ -33,6 +33,10 @@ persistence:
   size: 8Gi
   storageClass: ""  # empty: the default class
 
+# What CONFIG SET, ACL SETUSER and MAP.SET change outlives a pod, and reaches all members of a failover group.
+settings: {}
+  # keep: false  # A failover group needs failover.secret for it. The other modes need persistence.enabled.
+
 # The masters send their AOF to a bucket. Further options, such as archive-endpoint, go into config.persistence.
 archive: {}
   # url: ""  # s3://bucket/prefix, which no other release writes to; empty: no archive
@@ -72,6 +76,7 @@ standby:
 failover:
   enabled: false
   members: 3  # 3 to 7 pods, each with all keys
+  # secret: ""  # the members log in to each other with its key `secret`; empty: with the password
   sentinelPassword: true  # Sentinel's port asks for the password too; false lets in everybody who reaches it
   antiAffinity: required  # each pod needs a machine of its own; preferred: pods may share one
   networkPolicy: true  # closes the bus, and opens the other ports to all; false if you have a stricter policy

@@ -12,6 +12,9 @@ monitoring:
   http-port: 9121
 process:
   dir: /var/lib/cobnut
+{{- if (.Values.settings).keep }}
+  keep-settings: true
+{{- end }}
 persistence:
   appendonly: {{ .Values.persistence.enabled }}
 {{- with (.Values.archive).url }}
@@ -43,6 +46,9 @@ redis:
 {{- end }}
 {{- if $hasBus }}
   cluster-port: 16379
+{{- end }}
+{{- if (.Values.failover).secret }}
+  cluster-secret-file: /run/secrets/cobnut/group-secret
 {{- end }}
 {{- if (.Values.failover).enabled }}
 failover:

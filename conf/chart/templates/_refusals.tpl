@@ -6,6 +6,7 @@ nothing has changed yet. `lookup` finds nothing in `helm template`.
 {{- if eq (toString .Values.enabled) "false" -}}
 {{- fail (printf "enabled=false works only for a subchart whose dependency has `condition: %s.enabled`" .Chart.Name) -}}
 {{- end -}}
+{{- include "cobnut.refuseUnfitSettings" . -}}
 {{- $name := include "cobnut.name" . -}}
 {{- include ((.Values.restore).url | empty | ternary "cobnut.refuseUnfinishedRestore" "cobnut.refuseRestoreOverData") . -}}
 {{- with include "cobnut.runningPod" . | fromJson -}}
@@ -18,6 +19,24 @@ nothing has changed yet. `lookup` finds nothing in `helm template`.
 {{- include "cobnut.refuseLosses" (dict "pod" . "root" $) -}}
 {{- else -}}
 {{- include (.Release.IsUpgrade | ternary "cobnut.refuseOtherName" "cobnut.refuseVolumeOfNode") . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The schema cannot check these, because cluster-secret-file may stand in more than one table of `config`. */}}
+{{- define "cobnut.refuseUnfitSettings" -}}
+{{- $group := .Values.failover | default dict -}}
+{{- $ownFile := "" -}}
+{{- range omit .Values.config "map" -}}
+{{- $ownFile = get (. | default dict) "cluster-secret-file" | default $ownFile -}}
+{{- end -}}
+{{- if and $group.secret (not $group.enabled) -}}
+{{- fail "failover.secret is only for a failover group. Set failover.enabled=true, or leave it out" -}}
+{{- else if and $group.secret $ownFile -}}
+{{- fail "failover.secret sets cluster-secret-file, so leave that option out of `config`" -}}
+{{- else if and (.Values.settings).keep $group.enabled (not (or $group.secret $ownFile)) -}}
+{{- fail "settings.keep needs failover.secret in a failover group: the members share settings only if they have a secret. Name a Secret whose key `secret` has at least 16 random characters" -}}
+{{- else if and (.Values.settings).keep (not (or $group.enabled .Values.persistence.enabled)) -}}
+{{- fail "settings.keep needs persistence.enabled: without a volume, the kept settings end with their pod" -}}
 {{- end -}}
 {{- end -}}
 

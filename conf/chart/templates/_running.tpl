@@ -50,7 +50,7 @@ What a new release names but Kubernetes lacks, as JSON. A parent chart or the us
 {{- $missing := dict "secrets" list "others" false -}}
 {{- $namespace := .Release.Namespace -}}
 {{- if and .Release.IsInstall (lookup "v1" "ConfigMap" $namespace "") -}}
-{{- range $value := list "password" "users" "tls" "stores" "archive" -}}
+{{- range $value := list "password" "users" "tls" "stores" "archive" "failover" -}}
 {{- $secret := (get $.Values $value | default dict).secret -}}
 {{- if and $secret (or (ne $value "password") $.Values.password.enabled) (not (lookup "v1" "Secret" $namespace $secret)) -}}
 {{- $_ := set $missing "secrets" (append $missing.secrets $value) -}}

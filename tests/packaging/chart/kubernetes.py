@@ -55,6 +55,7 @@ class Kubernetes(Fixture):
         self.manifests: list[Manifest] = []
         self.pods: dict[int, Pod] = {}  # of the StatefulSet, by their numbers
         self.tls: ssl.SSLContext | None = None  # for clients
+        self.password = PASSWORD  # that clients give
 
     def add_image(self, name: str, binary: str) -> None:
         """The image without a name stands for all others."""
@@ -188,7 +189,7 @@ class Kubernetes(Fixture):
             raise ConnectionError(f"no pod is at {host}")
         client = Client(pods[0].ports[port], pods[0].address, tls=self.tls, server_name=f"{pods[0].name}.{DOMAIN}")
         try:
-            reply = client.call("AUTH", PASSWORD)
+            reply = client.call("AUTH", self.password)
             if resp.is_error(reply, "MASTERDOWN"):  # master-port has waited in vain, and closes the connection
                 raise ConnectionError(reply)
             assert reply == b"OK", f"AUTH at {host}: {reply!r}"

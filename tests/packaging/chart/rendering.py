@@ -27,7 +27,9 @@ EVERYTHING: Values = {
 FORMS: list[Values] = [{}, {"password": {"enabled": False}, "persistence": {"enabled": False}},
                        {"cluster": {"enabled": True}, "stores": None}, EVERYTHING,
                        {**EVERYTHING, "restore": {"url": "s3://b/old", "history": {"1": "2027"}}},
-                       {**EVERYTHING, "cluster": {"enabled": False}, "failover": {"enabled": True, "members": 5}}]
+                       {**EVERYTHING, "cluster": {"enabled": False}, "settings": {"keep": True},
+                        "failover": {"enabled": True, "members": 5, "secret": "group"}}]
+OWN_SECRET_FILE: Values = {"cluster": {"cluster-secret-file": "/more/secret"}}
 # Values, and what the error must say.
 REFUSED: list[tuple[Values, str]] = [
     ({"replicas": 2}, "replicas"),
@@ -40,6 +42,11 @@ REFUSED: list[tuple[Values, str]] = [
     ({"failover": {"enabled": True}, "cluster": {"enabled": True}}, "one of the two modes"),
     ({"failover": {"enabled": True}, "standby": {"replicas": 1}}, "failover.members gives it replicas"),
     ({"config": {"failover": {"failover-vote-only": True}}}, "each must hold the keys"),
+    ({"failover": {"enabled": True}, "settings": {"keep": True}}, "settings.keep needs failover.secret"),
+    ({"persistence": {"enabled": False}, "settings": {"keep": True}}, "settings.keep needs persistence.enabled"),
+    ({"failover": {"secret": "group"}}, "only for a failover group"),
+    ({"failover": {"enabled": True, "secret": "group"}, "config": OWN_SECRET_FILE}, "leave that option out"),
+    ({"config": {"process": {"keep-settings": True}}}, "settings.keep sets it"),
     ({"archive": {"url": "s3://b"}, "persistence": {"enabled": False}}, "holds the AOF"),
     ({"archive": {"url": "s3://id:key@b"}}, "without credentials"),
     ({"cluster": {"enabled": True}, "restore": {"url": "s3://b", "until": "10m ago"}}, "the same moment"),
@@ -120,6 +127,25 @@ def failover_group(_: Kubernetes) -> None:
     no_volumes = {"enabled": False}
     assert replicas_to_write(three) == [] and replicas_to_write(group(persistence=no_volumes)) == [1]
     assert replicas_to_write(group(persistence=no_volumes, config={"redis": {"min-replicas-to-write": 0}})) == [0]
+
+
+@needs(HELM)
+def kept_settings(_: Kubernetes) -> None:
+    """settings.keep is off by default and works in each mode; a group's secret may also be a file of the user"""
+    def options(values: Values) -> list[tuple[str, object]]:
+        return sorted((name, value) for table in parse_toml(configuration_in(parse(render(values)))).values()
+                      for name, value in table.items() if name in ("keep-settings", "cluster-secret-file"))
+
+    keep, kept = {"settings": {"keep": True}}, ("keep-settings", True)
+    assert options({}) == [] and render({"settings": {"keep": False}}) == render({"settings": None}) == render({})
+    assert options(keep) == options(keep | {"cluster": {"enabled": True}}) == [kept]
+    own = {"failover": {"enabled": True}, "config": OWN_SECRET_FILE}
+    assert options(keep | own) == [("cluster-secret-file", "/more/secret"), kept]
+    group = {"failover": {"enabled": True, "secret": "group"}, "password": {"enabled": False}}
+    assert options(keep | group) == [("cluster-secret-file", "/run/secrets/cobnut/group-secret"), kept]
+    pod = of_kind(parse(render(group)), "StatefulSet")[0]["spec"]["template"]["spec"]
+    (volume,) = [one for one in pod["volumes"] if one["name"] == "secrets"]
+    assert [source["secret"]["name"] for source in volume["projected"]["sources"]] == ["group"], volume
 
 
 @needs(HELM)
