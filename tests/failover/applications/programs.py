@@ -33,6 +33,7 @@ LIBRARIES = {
     "predis": Program("php", ["php", "predis.php"]),
 }
 LOCKS = {"redisson-locks": Program("java", [*JAVA, "RedissonContenders"], pause_ms=20)}
+SESSIONS = {"spring-session": Program("java", [*JAVA, "SpringSessions"], pause_ms=250)}
 QUEUES = {
     "sidekiq": Program("ruby", ["ruby", "sidekiq_jobs.rb"],
                        ["ruby", "-e", "load Gem.bin_path('sidekiq', 'sidekiq')", "--", "-r", "./sidekiq_jobs.rb",

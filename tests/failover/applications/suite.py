@@ -5,6 +5,7 @@ retries runs with and without it. After each change of the master, all must writ
 A scenario prints a table. It fails if an acknowledged write or job is lost, if a rolling restart applies a
 library's write twice, or if a lock or a limiter breaks its promise.
 libraries_events uses only sentinel-port and the default settings, and gives each member a network namespace.
+The scenarios sessions_* print no table. They check whether Spring Session still gets events after a kill.
 The first run installs the programs' packages into build/compat/applications.
 """
 from __future__ import annotations
@@ -12,11 +13,12 @@ from __future__ import annotations
 import argparse
 import functools
 import itertools
+import pathlib
 import time
 from collections.abc import Callable
 from unittest import SkipTest
 
-from tests.harness import Case, Runner, Suite, toolchains, within
+from tests.harness import Case, Runner, Suite, toolchains, until, within
 from tests.harness.failover_group import Member
 from tests.harness.marks import long
 from tests.harness.runner import named, positive
@@ -24,7 +26,7 @@ from tests.harness.runner import named, positive
 from .application import Application, Result
 from .deployments import Control, Deployment
 from .events import EVENTS, run_events
-from .programs import LIBRARIES, LOCKS, QUEUES, SOURCES, Program
+from .programs import LIBRARIES, LOCKS, QUEUES, SESSIONS, SOURCES, Program
 
 KILL_TIMEOUT_MS = 1500
 RESTART_TIMEOUT_MS = 15_000  # a busy machine must not add an unplanned failover
@@ -174,12 +176,60 @@ def queues_restarts(group: Deployment, options: argparse.Namespace) -> None:
     check(trial.finish(), "lost")  # a job runs again if its worker could not report the end
 
 
+def await_expiry_events(trial: Trial) -> None:
+    """Each application must get the event of a session that it has not begun to create yet."""
+    newest = {application: max(application.acknowledged) for application in trial.applications}
+    deaf = trial.await_all(trial.applications, lambda one: max(one.jobs_done(), default=0) > newest[one] + 1,
+                           RECOVERY_SECONDS)
+    assert not deaf, f"no SessionExpiredEvent for {RECOVERY_SECONDS} s: {', '.join(deaf)}"
+
+
+def sessions_after_kill(group: Deployment, options: argparse.Namespace, keep_settings: str) -> tuple[Trial, bytes]:
+    """Starts Spring Session, and kills the master. Also returns the notify-keyspace-events that Spring has set."""
+    if options.control:
+        raise SkipTest("only Cobnut has keep-settings")
+    secret = pathlib.Path(group.folder, "secret")
+    secret.write_text("the secret of this group\n", encoding="ascii")
+    group.flags += ["--keep-settings", keep_settings, "--cluster-secret-file", secret]
+    trial = Trial(group, options, SESSIONS, KILL_TIMEOUT_MS)
+    await_expiry_events(trial)
+    _, events = group.ask("CONFIG", "GET", "notify-keyspace-events")
+    group.kill_master()
+    trial.await_progress(trial.applications)
+    until("each application listens at the new master", lambda: len(trial.applications) == group.ask(
+        "PUBSUB", "NUMSUB", "__keyevent@0__:expired")[1])
+    return trial, events
+
+
+@long
+def sessions_kept(group: Deployment, options: argparse.Namespace) -> None:
+    """with keep-settings, Spring Session's CONFIG SET reaches the next master, so it still hears of expired sessions"""
+    trial, events = sessions_after_kill(group, options, "yes")
+    assert group.ask("CONFIG", "GET", "notify-keyspace-events")[1] == events
+    await_expiry_events(trial)
+
+
+@long
+def sessions_not_kept(group: Deployment, options: argparse.Namespace) -> None:
+    """without keep-settings, sessions expire without an event until somebody repeats that CONFIG SET"""
+    trial, events = sessions_after_kill(group, options, "no")
+    before = {application: set(application.acknowledged) for application in trial.applications}
+    trial.await_progress(trial.applications)
+    unheard = {application: set(application.acknowledged) - before[application] for application in before}
+    timers = group.ask("KEYS", "*:sessions:expires:*")
+    until("these sessions have expired", lambda: not timers or group.ask("EXISTS", *timers) == 0)
+    group.order("CONFIG", "SET", "notify-keyspace-events", events)
+    await_expiry_events(trial)  # An event of the earlier sessions would have come before these.
+    for application, numbers in unheard.items():
+        assert numbers.isdisjoint(application.jobs_done()), f"{application.key} has got events of {numbers}"
+
+
 SUITE = Suite(__doc__, named([libraries_kills, libraries_restarts, libraries_events, locks_kills, queues_kills,
-                              queues_restarts]), packages="applications")
+                              queues_restarts, sessions_kept, sessions_not_kept]), packages="applications")
 
 
 def main() -> int:
-    programs = LIBRARIES | LOCKS | QUEUES
+    programs = LIBRARIES | LOCKS | QUEUES | SESSIONS
     runner = Runner(SUITE)
     for option, choices in (("--programs", list(programs)), ("--routes", Deployment.routes),
                             ("--settings", ["defaults", "retries"]), ("--events", list(EVENTS))):
