@@ -2,8 +2,18 @@
 
 #include "base/log.h"
 #include "executor/publish_record.h"
+#include "settings/requests.h"
 
 namespace cobnut {
+namespace {
+
+// Then a replica has each change of a map before its master's digest. The master reports a
+// difference that lasts.
+bool shares_maps(const Server& server) {
+  return keeps_settings(server) && server.cluster.group != nullptr;
+}
+
+}  // namespace
 
 void MapDigestCheck::tick() {
   const std::string digest = server_.maps.digest();
@@ -12,7 +22,8 @@ void MapDigestCheck::tick() {
     has_warned_ = false;
   } else if (!replication.is_replica.load()) {
     publish_record(server_, Maps::kDigestRecord, digest);
-  } else if (!has_warned_ && replication.replication->stats().link == LinkState::kConnected) {
+  } else if (!has_warned_ && replication.replication->stats().link == LinkState::kConnected &&
+             !shares_maps(server_)) {
     has_warned_ = true;
     log::warning("maps",
                  "the maps of this replica differ from those of its master, so a failover would "

@@ -35,7 +35,7 @@ std::string fields_without_secrets(Bytes fields) {
 }
 
 std::string value_without_secrets(const SettingName& name, const SettingValue& value) {
-  if (!value) return "(deleted)";
+  if (!value) return "(none)";
   if (name.kind == SettingKind::kUser) return rules_without_secrets(*value);
   if (name.kind == SettingKind::kMap) return fields_without_secrets(*value);
   return !value->empty() && must_hide_value(*name.option(), *value) ? kHiddenValue : *value;
@@ -50,6 +50,15 @@ std::string origin_in_configuration(const Configuration& configuration, const Se
 bool may_see_setting(Users& users, const acl::User& viewer, SettingKind kind) {
   constexpr Bytes kCommands[] = {"config|get", "acl|list", "map.get"};  // by SettingKind
   return users.may_run(viewer, {kCommands[static_cast<size_t>(kind)]});
+}
+
+// A file that cannot be read has none. A reload would say what is wrong with it.
+SettingValues unapplied_edits(const ConfigFiles& files, const SettingValues& in_force) {
+  Result<Configuration> newer = files.read();
+  SettingValues edits = newer.ok() ? files.adopted().edits_in(*newer) : SettingValues();
+  std::erase_if(edits,
+                [&](const auto& edit) { return edit.second == value_in(in_force, edit.first); });
+  return edits;
 }
 
 std::string line_of_kept(const SettingName& name, const SettingValue& value) {
@@ -84,6 +93,9 @@ std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& 
       shown.emplace(name, value_in(in_force, name));
   }
 
+  const SettingValues edits = unapplied_edits(keeper.files(), in_force);
+  for (const auto& [name, value] : edits) shown.emplace(name, value_in(in_force, name));
+
   std::vector<SettingOrigin> origins;
   for (auto& [name, value] : shown) {
     if (!may_see_setting(server.users, viewer, name.kind)) continue;
@@ -96,7 +108,9 @@ std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& 
     } else if (value == value_in(configuration.values, name)) {
       origin = origin_in_configuration(configuration, name);
     }
-    origins.push_back({name, value_without_secrets(name, value), origin, problems[name]});
+    std::string problem = edits.contains(name) ? "an edit of the file is not applied yet" : "";
+    if (!problems[name].empty()) problem = "it is not in force: " + problems[name];
+    origins.push_back({name, value_without_secrets(name, value), origin, problem});
   }
   return origins;
 }

@@ -11,13 +11,13 @@ namespace cobnut {
 
 struct SettingOrigin {
   SettingName name;
-  std::string value;    // It has no secret. It is "(deleted)" for a user or a map that is gone.
+  std::string value;    // It has no secret. It is "(none)" for a user or a map that is absent.
   std::string origin;   // "cobnut.toml:12", "stdin:1", "flag", "kept", "shared" or "runtime"
-  std::string problem;  // why its kept value is not in force, or empty
+  std::string problem;  // why its kept value or its edit is not in force, or empty
 };
 
 // Returns each setting that is not a default, as far as this user may see it by other commands.
-// REQUIRES: the server has a keeper.
+// It reads the files, to add those with an edit. REQUIRES: the server has a keeper.
 std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& viewer);
 
 // Returns the kept settings as the lines of a redis.conf, with their secrets. REQUIRES: the same.

@@ -92,6 +92,7 @@ def test_settings_reach_all_members(group: Group) -> None:
     await_equal(group)
     other.empty()
     other.start()
+    await_equal(group)
     newcomer = group.create()
     give_file(newcomer, FILE)
     group.list_peers([*group.members, newcomer])
@@ -171,6 +172,7 @@ def test_member_cannot_apply_later(group: Group) -> None:
     odd.start()
     until("it reports the map", lambda: odd.glance("server").get("settings_unapplied") == "1")
     until("it is not ready", lambda: b"unapplied-settings" in request(http_port, "/health/ready").body)
+    until("INFO says why", lambda: "CONFIG ORIGINS" in odd.glance().get("failover_waits_for", ""))
     assert any(b"problem" in each for each in odd.ask("CONFIG", "ORIGINS"))
     assert group.ask("ACL", "DELUSER", "gone") == 1
     until("the user is gone there", lambda: not admits(odd, "gone", "pw"))

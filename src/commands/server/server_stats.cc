@@ -241,7 +241,11 @@ void gather_group(const Server& server, ServerStats& stats) {
   if (server.cluster.group == nullptr) return;
   const FailoverGroup::View view = server.cluster.group->view();
   stats.failover = group_stats_of(*view, server.backups.stats(), server.cluster.readiness.load());
-  if (server.settings.unapplied.load() > 0) stats.failover->is_ready = false;
+  if (server.settings.unapplied.load() > 0) {
+    stats.failover->is_ready = false;
+    if (stats.failover->waits_for.empty())
+      stats.failover->waits_for = "A shared setting is not in force here. CONFIG ORIGINS says why";
+  }
   if (view->is_failing_over) stats.failover_state = "failover-in-progress";
 }
 

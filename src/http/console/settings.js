@@ -12,8 +12,8 @@ const ORIGINS = {
 };
 
 function originOf({origin, problem}) {
-  if (problem) return element("span", "bad", `its kept value is not in force: ${problem}`);
-  return element("span", origin === "runtime" ? "warning" : "", ORIGINS[origin] ?? origin);
+  const text = (ORIGINS[origin] ?? origin) + (problem ? `, but ${problem}` : "");
+  return element("span", problem || origin === "runtime" ? "warning" : "", text);
 }
 
 const COLUMNS = [

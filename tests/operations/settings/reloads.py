@@ -113,6 +113,20 @@ def test_hangup_names_edits(fixture: Settings) -> None:
     assert server.option("timeout") == "1"
 
 
+def test_origins_mark_edits(fixture: Settings) -> None:
+    """an edit is marked until it is applied, also one that waits for a restart"""
+    def marked() -> list[bytes]:
+        return [each[1] for each in server.ask("CONFIG", "ORIGINS") if b"problem" in each]
+
+    server = fixture.serve("timeout 1\n")
+    server.write("timeout 2\ndatabases 4\nuser new on\n")
+    assert marked() == [b"databases", b"timeout", b"new"]
+    server.reload(server.read())
+    assert marked() == [b"databases"]
+    server.restart()
+    assert marked() == []
+
+
 def check_rewrite_keeps_edits(fixture: Settings, ending: str, before: str, edited: str) -> None:
     server = fixture.serve(before, ending=ending)
     server.write(edited)
