@@ -10,14 +10,13 @@ import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.harness import Client, resp, until
+from tests.harness import Client, resp, until, within
 from tests.harness.backups import network
 from tests.harness.backups.grid import DISKS
 from tests.harness.failover_group import Member
 from tests.harness.requests import fields_of
 
 from ..shared_settings import await_equal, give_file
-from ..upgrades import make_master
 from .hosts import DROPPED, Hosts
 from .rounds import Plan
 
@@ -83,7 +82,7 @@ class SettingsRounds:
             return False
         self.sent[name].append(value)
         if resp.is_error(reply := client.call(*request_for(name, value))):
-            self.counts[f"times {reply[:60]}"] += 1
+            self.counts[f"refused with {reply.split()[0]}"] += 1
             return False
         self.acknowledged[name] = len(self.sent[name]) - 1
         self.counts["changes"] += 1
@@ -129,8 +128,15 @@ class SettingsRounds:
             self.await_changes()
 
     def promote_after_isolation(self, member: Member) -> None:
+        """The member ignores FAILOVER until it has heard from the others again."""
+        def is_promoted() -> bool:
+            with contextlib.suppress(OSError):
+                self.group.master().ask("FAILOVER", "TO", member.host, member.port)
+            return within(1, member.is_master)
+
         self.isolate(member)
-        make_master(self.group, member)
+        self.group.await_whole()
+        until(f"{member.name} is the master", lambda: member.is_master() or is_promoted())
 
     def kill_master_after_isolation(self, member: Member) -> None:
         with self.isolating(member):
