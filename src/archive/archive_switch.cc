@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "config/option_table.h"
+#include "server_state/server.h"
 
 namespace cobnut::archive {
 namespace {

@@ -158,7 +158,7 @@ class Editor {
   std::set<const toml::table*> were_empty_;
 };
 
-const toml::node* value_in(const toml::table& root, Bytes table, const Option& option) {
+const toml::node* node_in(const toml::table& root, Bytes table, const Option& option) {
   if (table.empty()) return nullptr;
   const toml::node* const value = root[table][option.name].node();
   return value != nullptr || option.alias.empty() ? value : root[table][option.alias].node();
@@ -170,8 +170,8 @@ bool uses_second_tables(const toml::table& root) {
   bool uses = false;
   for (const Option& option : option_table()) {
     if (option.second_table.empty()) continue;
-    if (value_in(root, option.table, option) != nullptr) return false;
-    uses = uses || value_in(root, option.second_table, option) != nullptr;
+    if (node_in(root, option.table, option) != nullptr) return false;
+    uses = uses || node_in(root, option.second_table, option) != nullptr;
   }
   return uses;
 }
@@ -197,7 +197,7 @@ std::string maps_inline(const Options& options) {
 }
 
 // The field may stand there under its alias. nullptr: the table does not have it.
-const toml::node* value_in(const toml::table& table, const MapField& field) {
+const toml::node* node_in(const toml::table& table, const MapField& field) {
   for (const auto& [key, value] : table) {
     if (find_map_field(key.str()) == &field) return &value;
   }
@@ -215,7 +215,7 @@ void write_map(Editor& editor, const toml::table* maps, const Options& before,
     return;
   }
   for (const MapField* field : changed_fields(before, map)) {
-    if (const toml::node* const value = value_in(*table, *field))
+    if (const toml::node* const value = node_in(*table, *field))
       editor.replace(*value, toml_value(map, *field));
     else
       editor.add_to(*table, editor.has_header(*maps) ? key : path, map_field_line(map, *field));
@@ -251,8 +251,8 @@ std::string rewritten_toml(Bytes text, const Options& options) {
   const bool adds_to_second = uses_second_tables(parsed.table());
   for (const Option& option : option_table()) {
     if (option_file_text(loader.options, option) == option_file_text(options, option)) continue;
-    const toml::node* value = value_in(parsed.table(), option.table, option);
-    if (value == nullptr) value = value_in(parsed.table(), option.second_table, option);
+    const toml::node* value = node_in(parsed.table(), option.table, option);
+    if (value == nullptr) value = node_in(parsed.table(), option.second_table, option);
     if (value != nullptr) {
       editor.replace(*value, toml_value(options, option));
     } else {

@@ -30,7 +30,7 @@ Result<acl::UserList> users_of_line(const CommandLine& line, NewChannels channel
 }
 
 // acl-pubsub-default changes each user's value, but no user's entry.
-SettingValues entries_of(const CommandLine& line, acl::UserList users) {
+SettingValues entries_of_line(const CommandLine& line, acl::UserList users) {
   if (line.options.acl_pubsub_default != NewChannels::kNone) {
     Result<acl::UserList> as_written = users_of_line(line, NewChannels::kNone);
     if (as_written.ok()) users = std::move(*as_written);
@@ -96,7 +96,7 @@ std::string as_one_line(Bytes problems) {
 Configuration Configuration::of(const CommandLine& line, const acl::UserList& users) {
   Configuration read{values_of(line.options, users), line.places,
                      values_of_files(line.file_options, line.file_users), line.renames, line.notes};
-  read.entries = entries_of(line, users);
+  read.entries = entries_of_line(line, users);
   add_places_of_users(read, line, users);
   return read;
 }

@@ -173,7 +173,7 @@ Status SettingsKeeper::change(const Edit& edit, const SettingsAsker& asker) {
   RETURN_IF_ERROR(changes);
   ledger_.look_at_files();
   if (shares_some(*changes)) {
-    const Status leads = sharing_.lead();
+    Status leads = sharing_.lead();
     if (leads.ok()) {
       changes = plan(edit);  // The master may have learned of newer settings.
       RETURN_IF_ERROR(changes);

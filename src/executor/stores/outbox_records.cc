@@ -309,8 +309,8 @@ bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
 }
 
 bool apply_held(Server& server, std::span<const Bytes> argv, Effects* effects) {
-  const auto order =
-      argv.size() == kHeldEditAt + 1 ? parse_uint(argv[kHeldEditAt - 1]) : std::nullopt;
+  if (argv.size() != kHeldEditAt + 1) return false;
+  const auto order = parse_uint(argv[kHeldEditAt - 1]);
   const size_t edit = index_in(kEditNames, argv.back());
   if (!order || edit == std::size(kEditNames)) return false;
   Outbox& outbox = server.shards.of(Key(argv[1]).position).outbox;
