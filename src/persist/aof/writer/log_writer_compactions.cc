@@ -97,15 +97,17 @@ void LogWriter::finish_compaction() {
 }
 
 // Somebody may have deleted files. Then the compaction is invalid, and those before it are still
-// needed.
+// needed. A provisional file is not looked for: the sync of the compaction's end names it, or fails.
 bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) {
   const uint32_t last = newest_named();
+  const auto is_there = [&](FileName name) {
+    const bool is_provisional = name.kind == FileHeader::Kind::kLog && name.number > last;
+    return is_provisional || directory_->has(name.number, name.kind);
+  };
   bool has_all = false;
   wait_with(Turn::kLent, [&] {
     while (from <= last && directory_->has(from)) from++;
-    has_all = from > last && std::ranges::all_of(marked, [this](FileName name) {
-                return directory_->has(name.number, name.kind);
-              });
+    has_all = from > last && std::ranges::all_of(marked, is_there);
   });
   return has_all;
 }

@@ -101,6 +101,20 @@ TEST_CASE("log writer: the end of a compaction deletes the files before its begi
   CHECK(log.read().find('y') != std::string::npos);
 }
 
+// The log's thread finds the end together with the frames, so it has not synced their files yet.
+TEST_CASE("log writer: a compaction may mark a file that has no final name yet") {
+  Setup log;
+  REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
+  for (int round = 0; round < 50; round++) {
+    const FileName marked{.number = log.writer.begin_compaction().serial};
+    const LogWriter::Compaction compaction = log.writer.begin_compaction();
+    log.writer.end_compaction(compaction, {.from = compaction.serial, .marked = {marked}});
+    while (log.writer.has_ended(compaction) == LogWriter::Ended::kNotYet) std::this_thread::yield();
+    REQUIRE(log.writer.has_ended(compaction) == LogWriter::Ended::kYes);
+    CHECK(std::filesystem::exists(log.directory.path + "/" + file_name(marked.number)));
+  }
+}
+
 TEST_CASE(
     "log writer: a cycle whose files somebody has deleted does not take the place of the log") {
   Setup log;
