@@ -77,11 +77,13 @@ void ChangeSender::set_limits(const Options& options) {
 
 // ---- the stream of a master
 
+// The log's thread and the compactor append frames without a shard. So the position is read only
+// when the reader gets all that follows it.
 void ChangeSender::turn_on() {
   DEBUG_ASSERT(parts_.server.shards.are_all_held());  // E2
   if (is_on_.load()) return;
-  began_at_.store(parts_.feed.appended());
   parts_.feed.add_reader(reader_);
+  began_at_.store(parts_.feed.appended());
   is_on_.store(true);
 }
 
@@ -141,7 +143,7 @@ bool ChangeSender::try_read_changes() {
 void ChangeSender::convert_all(const std::vector<aof::Chunk>& chunks) {
   if (is_on_.load()) position_ = std::max(position_, began_at_.load());
   for (const aof::Chunk& chunk : chunks) convert(chunk);
-  if (is_begun_at(position_)) begin_sync();
+  begin_sync_if_due(position_);
   if (chunks.empty()) return;
   reader_.release(chunks.back().end);
   parts_.feed.end_pause(reader_);
@@ -182,7 +184,7 @@ void ChangeSender::convert(aof::Chunk chunk) {
   aof::StreamFrame frame;
   while (take_frame(&chunk, &frame)) {
     if (frame.end <= began_at_.load()) continue;
-    if (is_begun_at(position_)) begin_sync();
+    begin_sync_if_due(position_);
     const bool has_changes = !(frame.flags & aof::FrameHeader::kCompactor);
     if (counts_ && has_changes) converter_.convert(frame.records);
     position_ = frame.end;
@@ -242,23 +244,23 @@ void ChangeSender::begin_snapshot(const SyncSnapshot::Request& order, uint64_t r
             role_epoch, is_replica ? parts_.applier.database() : 0};
   is_begun_.store(true);
   parts_.mailbox.post_call([this] {
-    if (!converts_ && is_begun_at(backlog_.end())) begin_sync();
+    if (!converts_) begin_sync_if_due(backlog_.end());
   });
 }
 
-// The role may have changed meanwhile: then no position is right, and the replicas ask again.
-bool ChangeSender::is_begun_at(uint64_t position) const {
-  if (!is_begun_.load()) return false;
-  return begun_.snapshot == nullptr || begun_.role_epoch != role_epoch_of(parts_.server) ||
-         begun_.position == position;
+// What needs no shard may take the stream past the snapshot's position before `is_begun_` is set.
+// The role may also have changed meanwhile. In both cases the replicas ask for another snapshot.
+void ChangeSender::begin_sync_if_due(uint64_t position) {
+  if (!is_begun_.load()) return;
+  if (position > begun_.position || begun_.role_epoch != role_epoch_of(parts_.server))
+    begun_.snapshot = nullptr;
+  if (begun_.snapshot == nullptr || position == begun_.position) begin_sync();
 }
 
 void ChangeSender::begin_sync() {
   is_begun_.store(false);
   syncing_ = false;
   StartedSnapshot begun = std::exchange(begun_, {});
-  const bool fits = begun.role_epoch == role_epoch_of(parts_.server);
-  if (!fits) begun.snapshot = nullptr;
   if (begun.snapshot != nullptr) counts_ = true;
   note_mark();
   converter_.forget_database();
@@ -307,10 +309,10 @@ void ChangeSender::pass_on(Bytes bytes, int64_t end) {
     const size_t before = begun_.position - begins_at;
     backlog_.append(bytes.substr(0, before));
     bytes.remove_prefix(before);
-    begin_sync();
+    begin_sync_if_due(backlog_.end());
   }
   backlog_.append(bytes);
-  if (is_begun_at(backlog_.end())) begin_sync();
+  begin_sync_if_due(backlog_.end());
   replicas_.send();
 }
 

@@ -151,7 +151,7 @@ class ChangeSender final : private Replicas::Host {
 
   void turn_on();
   void begin_snapshot(const SyncSnapshot::Request& order, uint64_t role_epoch);
-  bool is_begun_at(uint64_t position) const;
+  void begin_sync_if_due(uint64_t position);
   void begin_sync();
   void drop_begun();
   void convert_all(const std::vector<aof::Chunk>& chunks);
