@@ -10,10 +10,20 @@ _cobnut_flags="
   --check-log
   --dump-log
   --list-archive
+  --verify-archive
   --restore
   --until
   --history
   --shard
+  --exact
+  --as
+  --into
+  --match
+  --db
+  --replace
+  --keep-expired
+  --rate
+  --dry-run
   --print-reference-config
   --bind
   --port
@@ -156,6 +166,8 @@ _cobnut_flags="
   --archive-endpoint
   --archive-region
   --archive-addressing
+  --archive-encryption
+  --archive-kms-key
   --archive-credentials-file
   --archive-instance-role
   --archive-ca-file
@@ -505,6 +517,7 @@ _cobnut() {
     --log-corrupt) words="stop cut skip" ;;
     --min-free-disk) words="256mb" ;;
     --archive-addressing) words="auto path virtual" ;;
+    --archive-encryption) words="default aes256 kms kms-dsse" ;;
     --archive-instance-role) words="yes no" ;;
     --backup-count) words="0" ;;
     --min-backup-count) words="-1" ;;

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "config/option_table.h"
+#include "persist/aof/aof_manager.h"
 #include "server_state/server.h"
 
 namespace cobnut::archive {
@@ -20,7 +21,7 @@ bool name_same_archive(const Options& a, const Options& b) {
 }  // namespace
 
 ArchiveSwitch::ArchiveSwitch(Server& server, aof::AofManager& log, aof::ChangeFeed& feed)
-    : server_(server), log_(log), feed_(feed) {
+    : server_(server), log_(log), feed_(feed), standing_(server, feed) {
   replace_archiver();
   server.archive = this;
 }
@@ -35,17 +36,51 @@ void ArchiveSwitch::replace_archiver() {
   const Options& options = server_.options.current();
   std::shared_ptr<Archiver> next;
   if (!options.archive_url.empty())
-    next = std::make_shared<Archiver>(server_, options, log_, feed_);
+    next = std::make_shared<Archiver>(server_, options, log_, feed_, standing_);
   const MutexLock lock(mutex_);
   archiver_.swap(next);
 }
 
 Status ArchiveSwitch::start() {
   const std::shared_ptr<Archiver> present = archiver();
-  return present != nullptr ? present->start() : Ok{};
+  const bool is_snapshot = !std::exchange(is_started_, true) && log_.is_snapshot();
+  if (present != nullptr) RETURN_IF_ERROR(present->start(is_snapshot));
+  publish_store_rights();
+  return Ok{};
 }
 
 void ArchiveSwitch::tick() {
+  follow_options();
+  watch_origin();
+  publish_store_rights();
+}
+
+// The server's own options may have better credentials than the restore had.
+void ArchiveSwitch::watch_origin() {
+  const std::optional<Origin> origin = standing_.origin();
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
+  const bool waits = origin && !origin->is_copy && !server_.replication.is_replica.load();
+  if (!waits || std::exchange(watched_role_epoch_, role_epoch) != role_epoch) origin_watch_.reset();
+  if (!waits || origin_watch_ != nullptr) return;
+  const std::shared_ptr<Archiver> present = archiver();
+  const bool is_own = present != nullptr && present->options().archive_url == origin->url();
+  origin_watch_ = std::make_unique<OriginWatch>(
+      server_, standing_, *origin, is_own ? place_of(present->options()) : origin->place);
+  if (const Status started = origin_watch_->start(); !started.ok())
+    log::warning("archive", "cannot watch the original's archive: %s", started.error().c_str());
+}
+
+// The mutex keeps a tick from publishing what ARCHIVE AS has just changed.
+void ArchiveSwitch::publish_store_rights() {
+  const MutexLock lock(mutex_);
+  if (const std::optional<Origin> origin = standing_.origin()) {
+    set_store_rights(origin->is_copy ? StoreRights::kNone : StoreRights::kFreeNames);
+  } else {
+    set_store_rights(archiver_ != nullptr ? archiver_->store_rights() : StoreRights::kAll);
+  }
+}
+
+void ArchiveSwitch::follow_options() {
   const std::shared_ptr<Archiver> present = archiver();
   const uint64_t version = server_.options.version();
   if (std::exchange(options_version_, version) != version && !is_retiring_) {
@@ -57,7 +92,7 @@ void ArchiveSwitch::tick() {
   }
   if (!is_retiring_ && present != nullptr) present->tick();
   if (!is_retiring_ || (present != nullptr && !present->may_end())) return;
-  end();
+  if (present != nullptr) present->end();
   is_retiring_ = false;
   replace_archiver();
   if (const Status started = start(); !started.ok())
@@ -69,12 +104,39 @@ void ArchiveSwitch::begin_stop() {
 }
 
 void ArchiveSwitch::end() {
+  origin_watch_.reset();
   if (const std::shared_ptr<Archiver> present = archiver()) present->end();
 }
 
-std::optional<ArchiveStats> ArchiveSwitch::stats() const {
+ArchiveStats ArchiveSwitch::stats() const {
   const std::shared_ptr<Archiver> present = archiver();
-  return present != nullptr ? std::optional(present->stats()) : std::nullopt;
+  ArchiveStats stats = present != nullptr ? present->stats() : ArchiveStats();
+  if (const std::optional<Origin> origin = standing_.origin())
+    stats.restored_as = origin->is_copy ? "copy" : "waiting";
+  return stats;
+}
+
+ArchiveTimeline ArchiveSwitch::timeline() const {
+  const std::shared_ptr<Archiver> present = archiver();
+  return present != nullptr ? present->timeline() : ArchiveTimeline();
+}
+
+Status ArchiveSwitch::decide(bool is_successor, Effects* effects) {
+  const std::shared_ptr<Archiver> present = archiver();
+  if (present == nullptr && !standing_.origin() && !is_successor)
+    return Error{"this server has no archive-url, and its data are not restored from an archive"};
+  standing_.decide(is_successor ? Role::kSuccessor : Role::kCopy,
+                   present != nullptr ? present->options().archive_url : "", effects);
+  publish_store_rights();
+  return Ok{};
+}
+
+Status ArchiveSwitch::prune_now() {
+  const std::shared_ptr<Archiver> present = archiver();
+  if (present == nullptr || present->stats().history.empty())
+    return Error{"only a master that archives can prune"};
+  present->prune_now();
+  return Ok{};
 }
 
 void ArchiveSwitch::note_demotion() {

@@ -1,11 +1,13 @@
 // Runs an Archiver while the options name an archive. CONFIG RELOAD may change them: the old
-// Archiver then sends the rest of its history, before a new one begins.
+// Archiver then sends the rest of its history, before a new one begins. It also runs the
+// OriginWatch of restored data, which needs no archive-url.
 #pragma once
 
 #include <memory>
 #include <optional>
 
 #include "archive/archiver.h"
+#include "archive/owner/origin_watch.h"
 
 namespace cobnut::archive {
 
@@ -20,16 +22,26 @@ class ArchiveSwitch final : public Archive {
   void end();
 
   // -- Archive
-  std::optional<ArchiveStats> stats() const override;
+  ArchiveStats stats() const override;
+  ArchiveTimeline timeline() const override;
   void note_demotion() override;
+  Status decide(bool is_successor, Effects* effects) override;
+  Status prune_now() override;
 
  private:
   std::shared_ptr<Archiver> archiver() const;
   void replace_archiver();
+  void follow_options();
+  void watch_origin();
+  void publish_store_rights();
 
   Server& server_;
   aof::AofManager& log_;
   aof::ChangeFeed& feed_;
+  Standing standing_;
+  std::unique_ptr<OriginWatch> origin_watch_;
+  uint64_t watched_role_epoch_ = 0;  // The watch has begun in this one.
+  bool is_started_ = false;
   uint64_t options_version_ = 0;  // that tick() has last compared
   bool is_retiring_ = false;      // The present Archiver has other options, and is stopping.
   mutable Mutex mutex_;

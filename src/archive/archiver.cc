@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 #include "archive/writer/pruner.h"
 #include "base/log.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr int64_t kStopMostMs = 10'000, kHurriedStopMostMs = 2000;
 // After a failure, the pause before the next history doubles within these bounds.
 constexpr int64_t kNextHistoryLeastMs = 1000, kNextHistoryMostMs = 60'000;
+constexpr char kUnarchivedMaster[] =
+    "nothing is archived, because only a master sends: give the master this archive-url";
 
 std::string address_of(const Options& options) {
   utsname machine{};
@@ -29,9 +32,10 @@ uint64_t seconds_up(int64_t ms) {
 }
 
 // Returns why a gap follows this history, which has ended. The text is empty if all was sent.
-std::string cause_of_gap(LiveHistory& live, const Status& written) {
+std::string cause_of_gap(LiveHistory& live, Result<bool> written) {
   const Progress progress = live.update();
   if (!written.ok()) return written.error();
+  if (!*written) return "";
   if (progress.end_reason == EndReason::kBroken)
     return "the AOF is interrupted, or the clock was set back";
   const bool is_unsent = !live.archived() && progress.acknowledged.end.offset.file != 0;
@@ -40,17 +44,20 @@ std::string cause_of_gap(LiveHistory& live, const Status& written) {
 
 }  // namespace
 
-Archiver::Archiver(Server& server, Options options, aof::AofManager& log, aof::ChangeFeed& feed)
+Archiver::Archiver(Server& server, Options options, aof::AofManager& log, aof::ChangeFeed& feed,
+                   Standing& standing)
     : server_(server),
       log_(log),
       feed_(feed),
       options_(std::move(options)),
-      bucket_(open_bucket(options_)),
+      bucket_(open_bucket(place_of(options_))),
+      admission_(server, standing, options_.archive_url),
       complete_ms_(monotonic_clock_ms()) {}
 
 // ---- main thread
 
-Status Archiver::start() {
+Status Archiver::start(bool is_snapshot) {
+  admission_.start(is_snapshot);
   complete_ms_.store(monotonic_clock_ms());
   Status started = thread_.start(
       "archive", [this] { run(); }, ThreadKind::kBackground);
@@ -62,7 +69,10 @@ void Archiver::tick() {
   const OptionsReadGuard reads(server_.options);
   const Options& options = server_.options.current();
   schedule_.interval_ms.store(*parse_duration_ms(options.archive_interval));
-  schedule_.keep_ms.store(*parse_duration_ms(options.archive_keep));
+  schedule_.sign_ms.store(sign_period_ms(schedule_.interval_ms.load()));
+  follow_keep(*parse_duration_ms(options.archive_keep));
+  admission_.tick();
+  watch_master();
   const std::shared_ptr<LiveHistory> current = live();
   const bool is_complete = current ? current->has_archived_all() : !leads(server_);
   if (is_complete) complete_ms_.store(monotonic_clock_ms());
@@ -70,14 +80,43 @@ void Archiver::tick() {
     begin_history_if_due();
     return;
   }
+  if (admission_.is_copy()) current->end(EndReason::kDemoted);
   current->update();
   current->tail().keep_reserve(options.min_free_disk);
   if (const std::optional<Point> archived = current->archived())
     complete_ms_.store(std::max(complete_ms_.load(), archived->time.clock_ms));
 }
 
+// A shorter archive-keep may be a mistake, so there is time to undo it (L11).
+void Archiver::follow_keep(int64_t wanted_ms) {
+  const int64_t now_ms = monotonic_clock_ms(), present_ms = schedule_.keep_ms.load();
+  const bool is_ordered = is_pruning_ordered_.exchange(false);
+  if (wanted_ms < present_ms && std::exchange(shorter_keep_ms_, wanted_ms) != wanted_ms) {
+    const int64_t delay_ms = std::min(present_ms, kDayMs);
+    shorter_keep_due_ms_ = now_ms + delay_ms;
+    log::warning("archive", "the shorter archive-keep takes effect in %s, or with ARCHIVE PRUNE",
+                 duration_text(delay_ms).c_str());
+  }
+  if (wanted_ms < present_ms && now_ms < shorter_keep_due_ms_ && !is_ordered) return;
+  shorter_keep_ms_ = 0;
+  schedule_.keep_ms.store(wanted_ms);
+  if (is_ordered) schedule_.forces_pruning.store(true);
+}
+
+// Redis's users take their backups on a replica. But only a master archives.
+void Archiver::watch_master() {
+  constexpr int64_t kPatienceMs = 3000;
+  const int64_t now_ms = monotonic_clock_ms();
+  const bool is_unarchived = server_.replication.is_replica.load() && !server_.cluster.has_bus() &&
+                             lineage_of(server_).empty() && follows_master(server_);
+  if (!is_unarchived || unarchived_since_ms_ == 0) unarchived_since_ms_ = now_ms;
+  const bool is_sure = now_ms - unarchived_since_ms_ >= kPatienceMs;
+  if (!has_unarchived_master_.exchange(is_sure) && is_sure)
+    log::warning("archive", "%s", kUnarchivedMaster);
+}
+
 void Archiver::begin_history_if_due() {
-  if (!leads(server_)) {
+  if (!leads(server_) || admission_.is_copy()) {
     health_.recover(Health::kTransfer);
     health_.recover(Health::kHistory);
     return;
@@ -125,6 +164,7 @@ std::string Archiver::obstacle() const {
 }
 
 void Archiver::note_demotion() {
+  admission_.note_demotion();
   if (const std::shared_ptr<LiveHistory> current = live()) current->end(EndReason::kDemoted);
 }
 
@@ -137,11 +177,19 @@ ArchiveStats Archiver::stats() const {
                      .gaps = health_.gaps.load(),
                      .compression_us = health_.compression_us.load()};
   const std::shared_ptr<LiveHistory> current = live();
+  if (has_unarchived_master_.load()) stats.error = kUnarchivedMaster;
   if (!current && (!server_.lifecycle.has_data() || !leads(server_))) return stats;
   stats.error = obstacle();
   if (stats.error.empty()) stats.error = health_.error();
-  if (!stats.error.empty()) {
+  if (admission_.is_copy()) {
+    stats.state = ArchiveState::kCopy;
+    stats.error =
+        "another server owns this archive: change archive-url, or send ARCHIVE AS SUCCESSOR";
+  } else if (!stats.error.empty()) {
     stats.state = ArchiveState::kFailing;
+  } else if (std::string awaited = admission_.obstacle(); !awaited.empty()) {
+    stats.state = ArchiveState::kWaiting;
+    stats.error = std::move(awaited);
   } else if (current && current->archived()) {
     stats.state = ArchiveState::kOk;
   } else {
@@ -162,11 +210,12 @@ void Archiver::run() {
   int64_t backoff_ms = 0;
   while (thread_.wait_for_work([this] { return live() != nullptr; })) {
     const std::shared_ptr<LiveHistory> current = live();
-    const Status written = write_history(*current);
+    Result<bool> written = write_history(*current);
     current->end(EndReason::kBroken);
     current->tail().release_all();
     if (const std::string cause = cause_of_gap(*current, written); !cause.empty()) {
       health_.gaps++;
+      health_.has_counted_gap.store(true);
       log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
                    current->name().c_str(), cause.c_str());
     }
@@ -179,17 +228,21 @@ void Archiver::run() {
   }
 }
 
-Status Archiver::write_history(LiveHistory& live) {
-  Pruner pruner(open_bucket(options_), live, health_, schedule_);
-  RETURN_IF_ERROR(pruner.start());
+// Returns false if this server was not admitted, and has sent nothing.
+Result<bool> Archiver::write_history(LiveHistory& live) {
+  Pruner pruner(open_bucket(place_of(options_)), live, health_, schedule_);
   const auto pause = [&](int64_t ms) -> Status {
     if (ms > 0) thread_.wait_for(std::chrono::milliseconds(ms));
     if (thread_.is_stopping()) return Error{"the server stops before all is sent"};
     RETURN_IF_ERROR(live.tail().check_held());
     return pruner.check_own_objects();
   };
+  Result<bool> is_admitted = admission_.await(live, *bucket_, health_, pause);
+  if (!is_admitted.ok() || !*is_admitted) return is_admitted;
+  RETURN_IF_ERROR(pruner.start());
   HistoryWriter writer(live, address_of(options_), *bucket_, health_, schedule_, pause);
-  return writer.run();
+  RETURN_IF_ERROR(writer.run());
+  return true;
 }
 
 }  // namespace cobnut::archive

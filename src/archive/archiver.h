@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "archive/owner/admission.h"
 #include "archive/writer/history_writer.h"
 #include "archive/writer/live_history.h"
 #include "base/worker.h"
@@ -18,11 +19,12 @@ namespace cobnut::archive {
 
 class Archiver {
  public:
-  Archiver(Server& server, Options options, aof::AofManager& log, aof::ChangeFeed& feed);
+  Archiver(Server& server, Options options, aof::AofManager& log, aof::ChangeFeed& feed,
+           Standing& standing);
 
   // -- main thread
   // Starts the archive's thread. REQUIRES: the data are loaded.
-  Status start();
+  Status start(bool is_snapshot);
   // Reads the options again, and begins a history if one is due. Call it ten times a second.
   void tick();
   // Ends the history after the last command. The rest of the log is sent while the server stops.
@@ -32,17 +34,22 @@ class Archiver {
   // REQUIRES: the log's thread still runs.
   void end();
 
-  // -- any thread. The last two are those of Archive.
+  // -- any thread. All but the first are those of Archive.
   const Options& options() const { return options_; }
   ArchiveStats stats() const;
+  ArchiveTimeline timeline() const { return health_.timeline.read(); }
+  StoreRights store_rights() const { return admission_.store_rights(); }
   void note_demotion();
+  void prune_now() { is_pruning_ordered_.store(true); }
 
  private:
   std::shared_ptr<LiveHistory> live() const;
   std::string obstacle() const;  // Returns why no history can begin, or an empty text.
+  void follow_keep(int64_t wanted_ms);
+  void watch_master();
   void begin_history_if_due();
   void run();
-  Status write_history(LiveHistory& live);
+  Result<bool> write_history(LiveHistory& live);
 
   Server& server_;
   aof::AofManager& log_;
@@ -51,6 +58,12 @@ class Archiver {
   const std::unique_ptr<Bucket> bucket_;
   Schedule schedule_;
   Health health_;
+  Admission admission_;
+  std::atomic<bool> is_pruning_ordered_{false};
+  // A shorter archive-keep takes effect at this monotonic time. It is 0 if none waits.
+  int64_t shorter_keep_due_ms_ = 0, shorter_keep_ms_ = 0;
+  int64_t unarchived_since_ms_ = 0;  // This replica has followed a master without an archive.
+  std::atomic<bool> has_unarchived_master_{false};
   // The archive has all that this master had acknowledged at this monotonic time.
   std::atomic<int64_t> complete_ms_{0};
   // After a failure, the next history waits for this monotonic time. Otherwise it is 0.

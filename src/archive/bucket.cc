@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <utility>
-#include <vector>
 
 #include "base/descriptor.h"
 #include "base/mutex.h"
@@ -21,27 +20,27 @@ namespace {
 
 constexpr int kChildSilenceSecondsMax = 60;  // a child that makes progress says so each second
 constexpr int kSocketBufferBytes = 1 << 20;  // saves context switches; the kernel may grant less
+constexpr int64_t kPatienceMs = 360'000;
 constexpr char kTransferCancelled[] = "the transfer was cancelled";
 
 class ChildBucket final : public Bucket {
  public:
-  explicit ChildBucket(const Options& options)
-      : settings_{{"url", options.archive_url},
-                  {"endpoint", options.archive_endpoint},
-                  {"region", options.archive_region},
-                  {"addressing", options.archive_addressing},
-                  {"credentials-file", options.archive_credentials_file},
-                  {"instance-role", options.archive_instance_role ? "yes" : "no"},
-                  {"ca-file", options.archive_ca_file}} {}
+  ChildBucket(BucketPlace place, std::function<void()> on_wait)
+      : settings_(std::move(place)), on_wait_(std::move(on_wait)) {
+    if (on_wait_) settings_["patience-ms"] = to_text(kPatienceMs);
+  }
 
   Status put(const std::string& name, Bytes content) override {
     return status_of("write", name, call(BucketMessage::kPut, name, content));
   }
   Result<std::optional<std::string>> get(const std::string& name) override {
-    BucketMessage reply = call(BucketMessage::kGet, name);
+    BucketMessage reply = prefetched_ == name ? next_reply() : call(BucketMessage::kGet, name);
     if (reply.kind == BucketMessage::kMissing) return std::optional<std::string>();
     RETURN_IF_ERROR(status_of("read", name, reply));
     return std::optional(std::move(reply.content));
+  }
+  void prefetch(const std::string& name) override {
+    if (!send(BucketMessage::kGet, name)) prefetched_ = name;
   }
   Status list(const std::string& directory, const Visit& visit) override {
     BucketMessage reply = call(BucketMessage::kList, directory);
@@ -70,8 +69,14 @@ class ChildBucket final : public Bucket {
   }
 
   BucketMessage call(BucketMessage::Kind kind, Bytes name, Bytes content = {}) {
+    const std::optional<BucketMessage> failed = send(kind, name, content);
+    return failed ? *failed : next_reply();
+  }
+
+  // Returns the failure, if the request was not sent.
+  std::optional<BucketMessage> send(BucketMessage::Kind kind, Bytes name, Bytes content = {}) {
     if (is_cancelled()) return failure(kTransferCancelled);
-    if (!has_idle_child()) {
+    if (std::exchange(prefetched_, std::nullopt) || !has_idle_child()) {
       if (const Status started = start_child(); !started) return failure(started.error());
       for (const auto& [setting, value] : settings_) {
         const int error =
@@ -81,15 +86,16 @@ class ChildBucket final : public Bucket {
     }
     if (const int error = send_bucket_message(socket_.get(), kind, name, content))
       return give_up(error);
-    return next_reply();
+    return std::nullopt;
   }
 
   BucketMessage next_reply() {
-    BucketMessage reply;
-    do {
+    prefetched_.reset();
+    for (BucketMessage reply;;) {
       if (const int error = receive_bucket_message(socket_.get(), reply)) return give_up(error);
-    } while (reply.kind == BucketMessage::kWorking);
-    return reply;
+      if (reply.kind != BucketMessage::kWorking) return reply;
+      if (on_wait_) on_wait_();
+    }
   }
 
   BucketMessage give_up(int error) {
@@ -139,7 +145,9 @@ class ChildBucket final : public Bucket {
     return is_cancelled_;
   }
 
-  const std::vector<std::pair<Bytes, std::string>> settings_;
+  BucketPlace settings_;
+  const std::function<void()> on_wait_;
+  std::optional<std::string> prefetched_;  // The child works on a get() of this name.
   ChildProcess child_;
   Mutex mutex_;
   Descriptor socket_;  // only the owner changes it, and holds the mutex for that
@@ -148,8 +156,20 @@ class ChildBucket final : public Bucket {
 
 }  // namespace
 
-std::unique_ptr<Bucket> open_bucket(const Options& options) {
-  return std::make_unique<ChildBucket>(options);
+BucketPlace place_of(const Options& options) {
+  return {{"url", options.archive_url},
+          {"endpoint", options.archive_endpoint},
+          {"region", options.archive_region},
+          {"addressing", options.archive_addressing},
+          {"encryption", options.archive_encryption},
+          {"kms-key", options.archive_kms_key},
+          {"credentials-file", options.archive_credentials_file},
+          {"instance-role", options.archive_instance_role ? "yes" : "no"},
+          {"ca-file", options.archive_ca_file}};
+}
+
+std::unique_ptr<Bucket> open_bucket(BucketPlace place, std::function<void()> on_wait) {
+  return std::make_unique<ChildBucket>(std::move(place), std::move(on_wait));
 }
 
 }  // namespace cobnut::archive

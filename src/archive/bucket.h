@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ class Bucket {
   virtual Status put(const std::string& name, Bytes content) = 0;
   // Nothing: the bucket has said that there is no such object.
   virtual Result<std::optional<std::string>> get(const std::string& name) = 0;
+  // Begins a get() of this name, and does not wait for it. Any other next call drops its outcome.
+  virtual void prefetch(const std::string& /*name*/) {}
   // Visits each object below `directory`, which ends with "/", once and in any order. A bucket that
   // is unreachable or does not exist is an error. REQUIRES: `visit` does not call this bucket.
   virtual Status list(const std::string& directory, const Visit& visit) = 0;
@@ -40,7 +43,12 @@ class Bucket {
   virtual void cancel() = 0;
 };
 
-// The bucket of archive-url, through a child process that starts with the first call.
-std::unique_ptr<Bucket> open_bucket(const Options& options);
+// Where a bucket is, and how to use it: "url", "endpoint" and so on. No value is a secret.
+using BucketPlace = std::map<std::string, std::string>;
+BucketPlace place_of(const Options& options);
+
+// Opens a bucket through a child process, which starts with the first call. With `on_wait`, a call
+// outlasts several minutes of an outage, and calls that function each second meanwhile.
+std::unique_ptr<Bucket> open_bucket(BucketPlace place, std::function<void()> on_wait = nullptr);
 
 }  // namespace cobnut::archive

@@ -13,15 +13,18 @@ namespace {
 constexpr int kCatalogAttempts = 3;
 
 // If the newest manifest cannot be read, an earlier one serves. That one only fails to count the
-// newest pieces, which a restore finds by their numbers.
+// newest pieces, which a restore finds by their numbers. If the bucket refuses an object and still
+// answers a listing, only that object is at fault.
 Status read_newest_version(Bucket& bucket, ListedHistory& history) {
   if (history.versions.empty())
     history.problem = missing(kHistoriesPrefix + history.name + ".*").message;
   for (auto number = history.versions.rbegin(); number != history.versions.rend(); ++number) {
     const VersionId id{history.name, *number};
     auto object = bucket.get(id.name());
-    RETURN_IF_ERROR(object);
-    Result<History> read = *object ? decode_history(id, **object) : missing(id.name());
+    if (!object.ok() && !bucket.list(kShardsPrefix, [](Bytes, uint64_t) {}).ok())
+      return Error{object.error()};
+    Result<History> read = object.ok() ? missing(id.name()) : Error{object.error()};
+    if (object.ok() && *object) read = decode_history(id, **object);
     history.is_readable = read.ok();
     if (read.ok()) {
       static_cast<History&>(history) = std::move(*read);
@@ -108,13 +111,13 @@ int64_t Catalog::end_ms_of(const History& history) const {
   return std::max(history.until_ms, knows_more ? successor->leaves_ms - 1 : 0);
 }
 
-Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket) {
+Result<Catalogs> read_catalogs(Bucket& bucket) {
   std::set<std::string> shards = {""};
   const Status listed = bucket.list(kShardsPrefix, [&](Bytes name, uint64_t) {
     if (const Bytes id = name.substr(name.find('/') + 1); is_shard_id(id)) shards.emplace(id);
   });
   RETURN_IF_ERROR(listed);
-  std::map<std::string, Catalog> catalogs;
+  Catalogs catalogs;
   for (const std::string& shard : shards) {
     ShardBucket its_bucket(bucket, shard);
     Result<Catalog> catalog = Catalog::read(its_bucket);
@@ -122,6 +125,13 @@ Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket) {
     if (!catalog->histories.empty()) catalogs[shard] = std::move(*catalog);
   }
   return catalogs;
+}
+
+PieceSet pieces_from(const Base& base, const History& history) {
+  PieceSet pieces;
+  pieces.add(base.files);
+  pieces.add_from({{history.name, Series::Kind::kStream}, base.next_stream_piece});
+  return pieces;
 }
 
 Result<Base> read_base(Bucket& bucket, const BaseId& id) {
@@ -132,14 +142,19 @@ Result<Base> read_base(Bucket& bucket, const BaseId& id) {
 
 Result<ListedPieces> ListedPieces::read(Bucket& bucket) {
   ListedPieces pieces;
-  const Status listed = bucket.list(kDataPrefix, [&](Bytes name, uint64_t size) {
-    const std::optional<PieceId> id = PieceId::parse(name);
-    if (!id) return;
-    pieces.all.add(PieceRun{*id, 1});
-    pieces.bytes[id->series.history] += size;
-  });
-  RETURN_IF_ERROR(listed);
+  RETURN_IF_ERROR(pieces.add(bucket, kDataPrefix));
   return pieces;
+}
+
+Status ListedPieces::add(Bucket& bucket, const std::string& directory) {
+  constexpr uint64_t kLargeBytes = 1 << 20;
+  return bucket.list(directory, [&](Bytes name, uint64_t size) {
+    const std::optional<PieceId> id = PieceId::parse(name);
+    if (!id || size == 0) return;
+    all.add(PieceRun{*id, 1});
+    if (size > kLargeBytes) large.add(PieceRun{*id, 1});
+    bytes[id->series.history] += size;
+  });
 }
 
 std::optional<PieceId> ListedPieces::first_missing(const Base& base, const History& history) const {

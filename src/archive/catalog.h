@@ -48,20 +48,25 @@ struct Catalog {
   std::map<std::string, ListedHistory> histories;  // The names sort by time.
 };
 
-// Returns the catalog of each shard by its id. A server outside of a cluster has the empty id.
-Result<std::map<std::string, Catalog>> read_catalogs(Bucket& bucket);
+// The catalog of each shard, by its id. A server outside of a cluster has the empty id.
+using Catalogs = std::map<std::string, Catalog>;
+Result<Catalogs> read_catalogs(Bucket& bucket);
 
 Result<Base> read_base(Bucket& bucket, const BaseId& id);
+// Returns the pieces of this base, and all pieces of the stream that may follow it.
+PieceSet pieces_from(const Base& base, const History& history);
 
-// The pieces that a listing of the bucket has found.
+// The pieces that a listing of the bucket has found. An empty object counts as a missing one.
 struct ListedPieces {
   static Result<ListedPieces> read(Bucket& bucket);
+  Status add(Bucket& bucket, const std::string& directory);  // Adds those in one directory.
 
   // Returns a piece that the bucket lacks, and that a restore from `base` to the end of the history
   // would need.
   std::optional<PieceId> first_missing(const Base& base, const History& history) const;
 
   PieceSet all;
+  PieceSet large;                         // These have more than 1 MiB.
   std::map<std::string, uint64_t> bytes;  // It has the size of each history's pieces, by its name.
 };
 

@@ -345,6 +345,7 @@ constexpr Bytes kNoThread = "ERR The system allows no more threads. Check logs."
 constexpr Bytes kNoBackgroundSave =  // Valkey 8.1
     "ERR Background saving is currently not in progress or scheduled";
 constexpr Bytes kNoLog = "ERR There is no data log: CONFIG SET appendonly yes begins one";
+constexpr Bytes kArchiveNeedsMaster = "ERR ARCHIVE must be sent to a master";
 constexpr Bytes kBackupName =
     "ERR The name of a backup is that of a new folder: at most 200 bytes, without '/' and control "
     "characters, and it does not begin with '.'";

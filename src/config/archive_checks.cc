@@ -102,6 +102,11 @@ std::string check_archive_region(std::string& text) {
   return text.empty() || is_word_with("-_", text) ? "" : "it must be a name such as eu-west-1";
 }
 
+// The key becomes the value of a header.
+std::string check_archive_kms_key(std::string& text) {
+  return text.empty() || is_word_with("-_:/", text) ? "" : "it must be a key's id, alias or ARN";
+}
+
 std::string check_absolute_path(std::string& text) {
   return text.empty() || text.starts_with('/') ? "" : "it must be an absolute path";
 }
@@ -122,6 +127,9 @@ void check_archive_options(ConfigLoader& loader) {
   if (options.archive_url.starts_with('/') &&
       resolved_directory(options.archive_url).starts_with(resolved_directory(dir / "log")))
     loader.refuse("archive-url", "lies in the AOF's directory: choose one on another disk");
+  if (!options.archive_kms_key.empty() && !options.archive_encryption.starts_with("kms") &&
+      !loader.doubts.has_option({"archive-encryption"}))
+    loader.refuse("archive-kms-key", "it needs archive-encryption kms");
   // After a refused archive-url, the note would say that it is not set.
   if (loader.problems.empty()) note_unused_archive_options(loader);
 }

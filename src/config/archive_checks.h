@@ -15,6 +15,7 @@ struct ConfigLoader;
 std::string check_archive_url(std::string& text);
 std::string check_archive_endpoint(std::string& text);
 std::string check_archive_region(std::string& text);
+std::string check_archive_kms_key(std::string& text);
 std::string check_absolute_path(std::string& text);
 
 // Whether a URL has a user or a query, either of which may hold a key. A path has none.

@@ -9,6 +9,7 @@ namespace cobnut {
 namespace {
 
 constexpr std::array<Bytes, 3> kAddressings = {"auto", "path", "virtual"};
+constexpr std::array<Bytes, 4> kEncryptions = {"default", "aes256", "kms", "kms-dsse"};
 
 template <int64_t kLeastMs, int64_t kMostMs>
 std::string check_duration(std::string& text) {
@@ -64,6 +65,18 @@ const Option kArchiveTable[] = {
      .ours = true,
      .doc = "Where requests name the bucket. path: in the path; virtual: in the host name; auto: "
             "virtual only for Amazon's endpoint."},
+    {.table = "persistence",
+     .name = "archive-encryption",
+     .field = &Options::archive_encryption,
+     .names = kEncryptions,
+     .ours = true,
+     .doc = "The server-side encryption that each upload asks for; default: that of the bucket."},
+    {.table = "persistence",
+     .name = "archive-kms-key",
+     .field = &Options::archive_kms_key,
+     .ours = true,
+     .check = check_archive_kms_key,
+     .doc = "The id or ARN of the key for archive-encryption kms; empty: Amazon's own key."},
     {.table = "persistence",
      .name = "archive-credentials-file",
      .field = &Options::archive_credentials_file,

@@ -14,6 +14,7 @@
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
+#include "config/archive_flags.h"
 #include "config/config_file.h"
 #include "config/console_address.h"
 #include "config/option_checks.h"
@@ -43,11 +44,24 @@ constexpr ActionFlag kActions[] = {
     {"--dump-log", Action::kDumpLog, "With a file of an AOF: print its records as text."},
     {"--list-archive", Action::kListArchive,
      "With the URL of an archive: print the times that can be restored."},
-    {"--restore", Action::kRestore, "With the URL of an archive: restore it into --dir, and exit."},
+    {"--verify-archive", Action::kVerifyArchive,
+     "With the URL of an archive: read every object, and report any damage."},
+    {"--restore", Action::kRestore,
+     "With the URL of an archive, or a backup: restore it into --dir, and exit."},
     {"--until", Action::kRestore,
      "With --restore: \"2027-01-05 14:02:10\", \"10m ago\", or a listed flush."},
     {"--history", Action::kRestore, "With --restore: the history, if several fit."},
     {"--shard", Action::kRestore, "With --restore: the index or id of a cluster's shard."},
+    {"--exact", Action::kRestore, "With --restore: fail if the archive does not reach --until."},
+    {"--as", Action::kRestore, "With --restore: copy or successor, of the original server."},
+    {"--into", Action::kRestore,
+     "With --restore: add the missing keys to the running redis://host:port."},
+    {"--match", Action::kRestore, "With --into: only the keys that match this glob."},
+    {"--db", Action::kRestore, "With --into: only the keys of this database."},
+    {"--replace", Action::kRestore, "With --into: also overwrite keys that exist."},
+    {"--keep-expired", Action::kRestore, "With --into: restore keys that have expired since, too."},
+    {"--rate", Action::kRestore, "With --into: at most so many keys a second; default 20000."},
+    {"--dry-run", Action::kRestore, "With --into: count the keys by prefix, and change nothing."},
     {"--print-reference-config", Action::kPrintReferenceConfig,
      "Every option with its default, as a TOML file."},
     {"--print-command-table", Action::kPrintCommandTable, {}},
@@ -60,8 +74,12 @@ constexpr ActionFlag kActions[] = {
 };
 
 bool reads_archive(Action action) {
-  return action == Action::kListArchive || action == Action::kRestore;
+  return action == Action::kListArchive || action == Action::kVerifyArchive ||
+         action == Action::kRestore;
 }
+
+constexpr Bytes kFlagsWithoutValue[] = {"--try-failover", "--exact", "--replace", "--keep-expired",
+                                        "--dry-run"};
 
 // The flags of trials and archives are sorted like options, since most of them have values.
 std::optional<Action> action_of(Bytes arg) {
@@ -71,11 +89,6 @@ std::optional<Action> action_of(Bytes arg) {
   }
   return std::nullopt;
 }
-
-struct Flag {
-  std::string name;  // without its dashes
-  std::vector<std::string> values;
-};
 
 // Sorts the arguments as redis-server 7 does: what follows `--name` is its value even if it begins
 // with dashes; more values end at the next flag; `"--name value"` may be one argument, and the
@@ -114,8 +127,8 @@ class ArgvParser {
       if (!action || *asked == Action::kHelp) action = asked;
       help_ = *asked == Action::kHelp;
       open_ = false;
-    } else if (arg == "--try-failover") {  // It takes no value.
-      flags.push_back({"try-failover", {}});
+    } else if (std::ranges::count(kFlagsWithoutValue, arg) > 0) {
+      flags.push_back({std::string(arg.substr(2)), {}});
       open_ = false;
     } else if (arg.starts_with("--")) {
       begin_flag(arg.substr(2), last || flag_follows);
@@ -182,39 +195,6 @@ void check_log_name(ConfigLoader& loader) {
   } else if (stat(log.c_str(), &about) == 0 && !S_ISDIR(about.st_mode)) {
     loader.refuse("appendonly", kLogNameTaken);
   }
-}
-
-// Takes the flags of --list-archive and --restore. Their URL becomes the option archive-url.
-void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoader& loader) {
-  for (const Flag& flag : flags) {
-    if ((flag.name == "list-archive" || flag.name == "restore") && flag.values.size() > 1)
-      loader.problems.push_back("--" + flag.name +
-                                ": takes one URL; a configuration file comes first");
-  }
-  const auto take = [&](const std::string& name) {
-    std::string value;
-    const size_t taken = std::erase_if(flags, [&](const Flag& flag) {
-      if (flag.name == name) value = join(flag.values, " ");
-      return flag.name == name;
-    });
-    if (taken > 0 && (value.empty() || value.starts_with("--")))
-      loader.problems.push_back("--" + name + ": needs a value");
-    return value;
-  };
-  const bool restores = std::ranges::count(flags, "restore", &Flag::name) > 0;
-  const std::string listed = take("list-archive"), restored = take("restore");
-  line.until = take("until");
-  line.history = take("history");
-  line.shard = take("shard");
-  if (!restores && !(line.until + line.history + line.shard).empty())
-    loader.problems.emplace_back("--until, --history and --shard need --restore");
-  if (listed.empty() && restored.empty()) return;
-  if (line.action != Action::kRun || (!listed.empty() && !restored.empty()))
-    loader.problems.emplace_back("use only one of --list-archive, --restore and --check-config");
-  line.action = restored.empty() ? Action::kListArchive : Action::kRestore;
-  const std::string& url = restored.empty() ? listed : restored;
-  flags.push_back({"archive-url", {url.find("://") == Bytes::npos ? loader.path(url) : url}});
-  flags.push_back({"appendonly", {"yes"}});
 }
 
 void check_whole(ConfigLoader& loader, Action action) {

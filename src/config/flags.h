@@ -43,6 +43,18 @@ struct ClusterTrial {
   int64_t client_ports() const { return nodes() * (is_group() ? 3 : 1); }
 };
 
+// The flags of --restore. A text is empty if its flag was not given.
+struct RestoreFlags {
+  std::string until, history, shard;
+  bool is_exact = false;
+  std::string as;  // "copy" or "successor"
+
+  std::string into, match;
+  std::optional<int64_t> db;
+  int64_t rate = 20'000;  // keys a second
+  bool replaces = false, is_dry = false, keeps_expired = false;
+};
+
 // How the program was started. That suffices to read its configuration again.
 struct Launch {
   std::vector<std::string> arguments;
@@ -62,6 +74,7 @@ struct CommandLine {
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE
     kListArchive,           // --list-archive URL
+    kVerifyArchive,         // --verify-archive URL
     kRestore,               // --restore URL
     kPrintReferenceConfig,  // --print-reference-config: print reference_toml()
     kPrintCommandTable,     // --print-command-table: for docs/reference/commands.md
@@ -73,9 +86,9 @@ struct CommandLine {
     kPrintCommandSyntax,    // --print-command-syntax: for docs/reference/own-commands.md
   };
   Action action = Action::kRun;
-  std::string path;                   // the argument of --check-log or --dump-log
-  std::string until, history, shard;  // the flags of --restore
-  ClusterTrial trial;                 // the settings for --try-cluster and --try-failover
+  std::string path;  // the argument of --check-log or --dump-log
+  RestoreFlags restore;
+  ClusterTrial trial;  // the settings for --try-cluster and --try-failover
   Options options;
   std::vector<UserSetting> users;
   ConfigSource source;  // the file, and where the program was started

@@ -176,6 +176,7 @@ struct Options {
   std::string archive_keep = "7d", archive_interval = "10s";  // durations.h
   std::string archive_endpoint, archive_region;               // empty: from the environment
   std::string archive_addressing = "auto";
+  std::string archive_encryption = "default", archive_kms_key;
   std::string archive_credentials_file, archive_ca_file;
   bool archive_instance_role = false;
 

@@ -58,7 +58,9 @@ std::string summary(Bytes doc) {
 void add_actions(std::string& out, bool is_short) {
   using enum CommandLine::Action;
   for (const ActionFlag& action : action_flags()) {
-    const bool is_detail = is_short && (action.action == kListArchive || action.action == kRestore);
+    const bool is_detail =
+        is_short && (action.action == kListArchive || action.action == kVerifyArchive ||
+                     action.action == kRestore);
     if (!action.doc.empty() && !is_detail)
       out += "  " + padded(std::string(action.flag)) + std::string(action.doc) + "\n";
   }

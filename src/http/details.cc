@@ -11,6 +11,7 @@
 #include "search/schema/create.h"
 #include "search/schema/keywords.h"
 #include "search_service/indexes.h"
+#include "server_state/archive.h"
 #include "settings/origins.h"
 
 namespace cobnut::http {
@@ -89,6 +90,31 @@ Json settings_json(Server& server, const acl::User& user) {
   };
   return Json::object({{"keeps", server.options.current().keep_settings},
                        {"settings", Json::array(origins_of_settings(server, user), convert)}});
+}
+
+Json archive_json(Server& server, const acl::User& user) {
+  constexpr size_t kTextBytesMax = 4096, kFlushesMax = 1000;
+  const Options& options = server.options.current();
+  const ArchiveStats stats = server.archive->stats();
+  ArchiveTimeline timeline = server.archive->timeline();
+  if (timeline.flushes.size() > kFlushesMax)
+    timeline.flushes.erase(timeline.flushes.begin(), timeline.flushes.end() - kFlushesMax);
+  const auto span = [](const ArchiveTimeline::Span& each) {
+    return Json::object({{"from", each.from_ms}, {"to", each.to_ms}});
+  };
+  const auto flush = [](const ArchiveTimeline::Flush& each) {
+    return Json::object(
+        {{"time", each.time_ms}, {"db", each.db ? Json(*each.db) : Json()}, {"point", each.point}});
+  };
+  const bool may_see_url = server.users.may_run(user, {"config|get"});
+  return Json::object(
+      {{"state", kArchiveStateNames[static_cast<size_t>(stats.state)]},
+       {"error", Json::long_text(stats.error, kTextBytesMax)},
+       {"url", Json::long_text(may_see_url ? options.archive_url : "URL", kTextBytesMax)},
+       {"scheme", options.port != 0 ? "redis" : "rediss"},
+       {"port", options.port != 0 ? options.port : options.tls_port},
+       {"spans", Json::array(timeline.spans, span)},
+       {"flushes", Json::array(timeline.flushes, flush)}});
 }
 
 Json index_details_json(Server& server, const Sampler& sampler, const acl::User& user, Bytes name) {

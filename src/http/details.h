@@ -17,4 +17,7 @@ Json index_details_json(Server& server, const Sampler& sampler, const acl::User&
 // Each setting that is not a default, as far as the user may see it. It has no secret.
 Json settings_json(Server& server, const acl::User& user);
 
+// The archive's spans and flushes. Only a user who may run CONFIG GET sees its URL.
+Json archive_json(Server& server, const acl::User& user);
+
 }  // namespace cobnut::http

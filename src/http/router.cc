@@ -146,6 +146,7 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
     return {.body = json.text(), .type = kJson};
   }
   if (name == "settings.json") return {.body = settings_json(server_, *user).text(), .type = kJson};
+  if (name == "archive.json") return {.body = archive_json(server_, *user).text(), .type = kJson};
   if (name == "map.json" || name == "index.json") {
     const auto details = name == "map.json" ? map_details_json : index_details_json;
     return {.body = details(server_, sampler_, *user, parameter("name")).text(), .type = kJson};

@@ -106,7 +106,8 @@ Status configure_context(SSL_CTX* context, const TlsSettings& settings,
   if (!settings.ciphersuites.empty() &&
       SSL_CTX_set_ciphersuites(context, settings.ciphersuites.c_str()) != 1)
     return wrong_tls_option("tls-ciphersuites", settings.ciphersuites, take_tls_reason());
-  RETURN_IF_ERROR(use_identity(context, identity));
+  if (!settings.only_connects || !identity.cert_file.empty())
+    RETURN_IF_ERROR(use_identity(context, identity));
   return use_authorities(context, settings);
 }
 

@@ -29,6 +29,7 @@ enum class TlsNameField : uint8_t { kNone, kCommonName, kUri };
 struct TlsSettings {
   TlsIdentity server, client;  // Accepted connections use the first, and outgoing ones the second.
   std::string ca_file, ca_directory;
+  bool only_connects = false;  // It accepts no connection, so it needs no certificate.
   bool requests_client_cert = true, requires_client_cert = true;
   TlsNameField client_names = TlsNameField::kNone;  // for TlsSession::peer_names()
   bool allows_1_2 = true, allows_1_3 = true;

@@ -9,9 +9,13 @@
 #include <vector>
 
 #include "archive/format/times.h"
+#include "archive/owner/owner_watch.h"
+#include "archive/reader/backup.h"
 #include "archive/reader/listing.h"
-#include "archive/restore.h"
+#include "archive/reader/verification.h"
+#include "base/clock.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "main/restored_node.h"
 #include "persist/aof/files/log_backup.h"
 
@@ -63,14 +67,60 @@ Status read_and_list(archive::Bucket& bucket, const std::string& directory,
   return !listed.ok() || is_listed ? listed : Error{"the listing lacks the new object " + name};
 }
 
+Result<archive::Listing> list_points(const Options& options) {
+  if (const std::optional<std::string> backup = archive::backup_at(options.archive_url))
+    return archive::list_backup(*backup);
+  Result<archive::Listing> listing =
+      archive::list_archive(*archive::open_bucket(archive::place_of(options)));
+  if (listing.ok() && listing->text.empty())
+    return Error{"there is nothing to restore at this URL"};
+  return listing;
+}
+
+int print_listing(const archive::Listing& listing) {
+  const bool is_printed = fputs(listing.text.c_str(), stdout) >= 0 && fflush(stdout) == 0;
+  return is_printed && !listing.has_problems ? 0 : 1;
+}
+
 }  // namespace
 
 int run_list_archive(const CommandLine& line) {
-  Result<archive::Listing> listing = archive::list_archive(*archive::open_bucket(line.options));
+  Result<archive::Listing> listing = list_points(line.options);
   if (!listing.ok()) return fail_with_archive("list", line.options, listing.error());
-  if (listing->text.empty()) fputs("there is nothing to restore at this URL\n", stderr);
-  const bool is_printed = fputs(listing->text.c_str(), stdout) >= 0 && fflush(stdout) == 0;
-  return is_printed && !listing->has_problems ? 0 : 1;
+  return print_listing(*listing);
+}
+
+// The listing of a backup reads all of it.
+int run_verify_archive(const CommandLine& line) {
+  const Options& options = line.options;
+  Result<archive::Listing> listing = list_points(options);
+  if (!listing.ok()) return fail_with_archive("verify", options, listing.error());
+  if (archive::backup_at(options.archive_url)) return print_listing(*listing);
+  Result<archive::Verification> found =
+      archive::verify_archive(archive::patient_buckets(archive::place_of(options), stderr), stderr);
+  if (!found.ok()) return fail_with_archive("verify", options, found.error());
+  for (const std::string& problem : found->problems) {
+    const std::string text = "problem  " + problem + "\n";
+    if (listing->text.find(text) == std::string::npos) listing->text += text;
+    listing->has_problems = true;
+  }
+  listing->text += "read " + std::to_string(found->objects) + " objects with " +
+                   archive::size_text(found->bytes) +
+                   (listing->has_problems ? ": the archive has problems\n" : ": all are sound\n");
+  return print_listing(*listing);
+}
+
+archive::RestoreRequest restore_request_of(const CommandLine& line, const std::string& dir) {
+  using enum archive::Role;
+  const RestoreFlags& flags = line.restore;
+  return {.place = archive::place_of(line.options),
+          .dir = dir,
+          .wish = {flags.until, flags.history, flags.shard},
+          .now_ms = wall_clock_ms(),
+          .is_exact = flags.is_exact,
+          .role = flags.as.empty()     ? kGuest
+                  : flags.as == "copy" ? kCopy
+                                       : kSuccessor};
 }
 
 int run_restore(const CommandLine& line) {
@@ -78,15 +128,21 @@ int run_restore(const CommandLine& line) {
   const std::string dir = options.dir.empty() ? "." : options.dir;
   if (const Status is_free = check_has_no_data(dir, options); !is_free.ok())
     return fail_with_archive("restore", options, is_free.error());
-  const auto prepare = [&](const archive::Restored& found) {
+  if (std::error_code ignored; std::filesystem::is_regular_file(options.archive_url, ignored))
+    return fail_with_archive("restore", options, "a dump needs --into, or else a plain copy");
+  if (!line.restore.as.empty() && archive::backup_at(options.archive_url))
+    return fail_with_archive("restore", options, "--as needs an archive, and this is a backup");
+  archive::RestoreRequest request = restore_request_of(line, dir);
+  request.prepare = [&](const archive::Restored& found) {
     const Status prepared = prepare_restored_node(options, dir, found);
     return prepared.ok() ? give_to_owner_of(dir, options) : prepared;
   };
-  const archive::RestoreRequest request{dir, line.until, line.history, line.shard, prepare};
-  auto restored = archive::restore(*archive::open_bucket(options), request, stderr);
+  auto restored = archive::restore(request, stderr);
   if (!restored.ok()) return fail_with_archive("restore", options, restored.error());
-  printf("restored %s of history %s into %s/log\n", archive::utc_text(restored->time_ms).c_str(),
-         restored->history.c_str(), dir.c_str());
+  const std::string source =
+      restored->history.empty() ? "the backup" : "history " + restored->history;
+  printf("restored %s of %s into %s/log\n", archive::utc_text(restored->time_ms).c_str(),
+         source.c_str(), dir.c_str());
   if (!restored->shard.empty()) {
     printf("shard %s slots %s\n", restored->shard.c_str(),
            restored->slots.empty() ? "none" : restored->slots.c_str());
@@ -94,10 +150,25 @@ int run_restore(const CommandLine& line) {
   return 0;
 }
 
+// Replicas and the members of a group or a cluster share the archive with their master.
+std::optional<std::string> archive_owner_warning(const Options& options) {
+  std::error_code ignored;
+  if (options.archive_url.empty() || !options.replicaof.empty() || options.cluster_enabled ||
+      std::filesystem::exists("log/archive", ignored) ||
+      std::filesystem::exists(options.cluster_config_file, ignored))
+    return std::nullopt;
+  auto catalog = archive::Catalog::read(*archive::open_bucket(archive::place_of(options)));
+  const archive::History* const owner =
+      catalog.ok() ? archive::recent_owner(*catalog, wall_clock_ms()) : nullptr;
+  if (owner == nullptr) return std::nullopt;
+  return "the server " + printable(owner->server) +
+         " writes to archive-url. Unless this one joins it, it will be a copy, and archive nothing";
+}
+
 Status try_archive(const Options& options) {
   if (options.archive_url.empty()) return Ok{};
-  const std::unique_ptr<archive::Bucket> bucket = archive::open_bucket(options);
-  const std::string directory = "checks/", name = directory + random_hex(16);
+  const std::unique_ptr<archive::Bucket> bucket = archive::open_bucket(archive::place_of(options));
+  const std::string directory = archive::kChecksPrefix, name = directory + random_hex(16);
   const char* const url = options.archive_url.c_str();
   const bool makes_directory = url[0] == '/' && access(url, F_OK) != 0;
   Status tried = bucket->put(name, name);

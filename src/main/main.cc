@@ -14,6 +14,7 @@
 #include "config/reference.h"
 #include "main/archive_commands.h"
 #include "main/cpu_lists.h"
+#include "main/into/restore_into.h"
 #include "main/login_warnings.h"
 #include "main/preflight.h"
 #include "main/run_server.h"
@@ -115,8 +116,10 @@ int run(std::span<const char* const> arguments) {
       return aof::dump_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kListArchive:
       return run_list_archive(*line);
+    case CommandLine::Action::kVerifyArchive:
+      return run_verify_archive(*line);
     case CommandLine::Action::kRestore:
-      return run_restore(*line);
+      return line->restore.into.empty() ? run_restore(*line) : into::run_restore_into(*line);
     case CommandLine::Action::kPrintManPage:
       return print(manual_page());
     case CommandLine::Action::kPrintCompletion:

@@ -196,6 +196,8 @@ PreflightReport run_preflight_checks(Options options) {
   }
   if (const auto warning = tier::file_system_warning(options.tier_dir))
     found.warnings.push_back(*warning);
+  if (!found.certain.empty()) return found;
+  if (const auto warning = archive_owner_warning(options)) found.warnings.push_back(*warning);
   return found;
 }
 

@@ -23,6 +23,10 @@ Value archive_error(const Stats& stats) {
   return printable(stats.archive.error);
 }
 
+Value restored_as(const Stats& stats) {
+  return stats.archive.restored_as.empty() ? Value() : Value(stats.archive.restored_as);
+}
+
 Value archive_compression_seconds(const Stats& stats) {
   if (stats.archive.state == ArchiveState::kOff) return {};
   return static_cast<double>(stats.archive.compression_us) / 1e6;
@@ -30,11 +34,14 @@ Value archive_compression_seconds(const Stats& stats) {
 
 constexpr Metric kArchiveMetrics[] = {
     {"Persistence", "archive_state", kInfo, archive_state,
-     "off, standby (not a master), starting (no base yet), ok or failing; the other fields of the "
-     "archive need archive-url"},
+     "off, standby (not a master), starting (no base yet), ok, failing, waiting (for another "
+     "server) or copy; the other fields of the archive need archive-url"},
     {"Persistence", "archive_history", kInfo, of_archive<&ArchiveStats::history>,
      "the history that this master writes to the archive"},
-    {"Persistence", "archive_error", kInfo, archive_error, "why the archive is failing, or empty"},
+    {"Persistence", "archive_error", kInfo, archive_error,
+     "why the archive is failing or unused, or empty"},
+    {"Persistence", "restored_as", kInfo, restored_as,
+     "waiting or copy; only if the data are restored, and have not succeeded their original"},
     {"Persistence", "archive_age_seconds", kGauge, of_archive<&ArchiveStats::age_s>,
      "the age of the newest restorable point; 0 if the archive has every change, and on standby"},
     {"Persistence", "archive_interval_seconds", kGauge, of_archive<&ArchiveStats::interval_s>,

@@ -14,13 +14,17 @@ enum class ArchiveState : uint8_t {
   kStarting,  // its history has no complete base yet
   kOk,
   kFailing,  // `error` says why
+  kWaiting,  // another server may own the archive; `error` names it
+  kCopy,     // another server owns the archive, so this one sends nothing
 };
-constexpr std::array<std::string_view, 5> kArchiveStateNames = {"off", "standby", "starting", "ok",
-                                                                "failing"};
+constexpr std::array<std::string_view, 7> kArchiveStateNames = {
+    "off", "standby", "starting", "ok", "failing", "waiting", "copy"};
 
 struct ArchiveStats {
   ArchiveState state = ArchiveState::kOff;
   std::string history, error;
+  // It is "waiting" or "copy" while restored data keep this server from its stores, and else empty.
+  std::string restored_as;
   // The age of the newest restorable point. It is 0 while the archive has every change, and on
   // standby. A new master counts from its promotion.
   uint64_t age_s = 0;

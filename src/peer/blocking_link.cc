@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,7 +11,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "io/sockets.h"
-#include "resp/reply_parser.h"
 #include "resp/request_encoder.h"
 
 namespace cobnut {
@@ -24,6 +24,7 @@ void BlockingLink::close() {
   if (tls_ != nullptr) std::exchange(tls_, nullptr)->send_close_notify();
   if (is_open()) ::close(std::exchange(fd_, -1));
   in_.clear();
+  replied_ = 0;
   db = 0;
 }
 
@@ -33,8 +34,10 @@ BlockingLink::Opening BlockingLink::open(const ConnectOptions& to, const std::st
   // An idle link is readable only if the target has closed it, or has sent what nobody asked for.
   pollfd idle{.fd = fd_, .events = POLLIN};
   const bool is_same_kind = (tls_ == nullptr) == (to.tls == nullptr);
-  if (is_open() && is_same_kind && in_.empty() && poll(&idle, 1, 0) == 0) return kDone;
+  if (is_open() && is_same_kind && in_.size() == replied_ && poll(&idle, 1, 0) == 0) return kDone;
   close();
+  connections_++;
+  tls_problem_.clear();
   Result<std::vector<std::string>> addresses = addresses_of(address.empty() ? to.host : address);
   if (!addresses.ok()) return kFailed;
   Opening opening = kFailed;
@@ -46,6 +49,18 @@ BlockingLink::Opening BlockingLink::open(const ConnectOptions& to, const std::st
     return handshake() ? kDone : kFailed;
   }
   return opening;
+}
+
+bool BlockingLink::open_unix(const std::string& path, int64_t timeout_ms) {
+  close();
+  connections_++;
+  timeout_ms_ = timeout_ms;
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  if (path.size() >= sizeof address.sun_path) return false;
+  path.copy(address.sun_path, path.size());
+  fd_ = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (::connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) close();
+  return is_open();
 }
 
 BlockingLink::Opening BlockingLink::connect(ConnectOptions to, const std::string& address) {
@@ -97,8 +112,10 @@ bool BlockingLink::may_go_on(TlsSession::Outcome outcome) {
   using enum TlsSession::Outcome;
   if (outcome == kWantsRead) return await(POLLIN);
   if (outcome == kWantsWrite) return await(POLLOUT);
-  if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty())
-    log::verbose("cluster", "a link to another server has failed: %s", tls_->why().c_str());
+  if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty()) {
+    tls_problem_ = tls_->why();
+    log::verbose("cluster", "a link to another server has failed: %s", tls_problem_.c_str());
+  }
   return outcome == kDone;
 }
 
@@ -130,6 +147,7 @@ bool BlockingLink::flush() {
 std::optional<std::string> BlockingLink::read_line(size_t bytes_max) {
   constexpr size_t kReadBytes = 4096;
   LineReader reader(bytes_max);
+  in_.erase(0, std::exchange(replied_, 0));
   Bytes unread = in_, found;
   for (ParseStatus status{}; (status = reader.next(&unread, &found)) != ParseStatus::kDone;) {
     if (status == ParseStatus::kMalformed) {
@@ -147,6 +165,28 @@ std::optional<std::string> BlockingLink::read_line(size_t bytes_max) {
   std::string line(found);
   in_.erase(0, in_.size() - unread.size());
   return line;
+}
+
+std::optional<ParsedReply> BlockingLink::read_reply(const ReplyLimits& limits) {
+  ReplyParser parser(limits);
+  for (size_t checked = 0;;) {
+    Bytes unread = Bytes(in_).substr(replied_ + checked);
+    const ParseStatus status = parser.skip_reply(&unread);
+    checked = in_.size() - replied_ - unread.size();
+    Bytes whole = Bytes(in_).substr(replied_, checked);
+    ParsedReply reply;
+    if (status == ParseStatus::kDone && ReplyParser::parse(&whole, limits, &reply) == status) {
+      replied_ += checked;
+      return reply;
+    }
+    if (status != ParseStatus::kIncomplete) break;
+    char piece[TlsSession::kRecordBytes];
+    const TlsSession::Step step = receive_some(piece);
+    if (!may_go_on(step.outcome)) break;
+    in_.erase(0, std::exchange(replied_, 0)).append(piece, step.bytes);
+  }
+  close();
+  return std::nullopt;
 }
 
 // Any other line comes from a server that is not Redis. It must not count as having stored a key.

@@ -1,5 +1,5 @@
-// A connection to another server, for requests with one-line replies. Its calls block, and fail
-// after the timeout passes without progress. Owner: one thread, which is no event loop.
+// A connection to another server. Its calls block, and fail after the timeout passes without
+// progress. Owner: one thread, which is no event loop.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "io/connect.h"
 #include "io/tls.h"
+#include "resp/reply_parser.h"
 
 namespace cobnut {
 
@@ -30,16 +31,21 @@ class BlockingLink {
     kFailed,   // the name is unknown, the timeout has passed, or the TLS handshake has failed
   };
 
-  // The next three functions close the link if they fail.
+  // The next functions close the link if they fail.
   // Connects, or reuses a connection that is still good. It dials `address`, if that is given.
   Opening open(const ConnectOptions& to, const std::string& address = {});
+  bool open_unix(const std::string& path, int64_t timeout_ms);
   bool flush();  // sends the requests that add() has buffered
   std::optional<std::string> read_line(size_t bytes_max);
   // Returns "+OK", or an error with its leading "-". Any other line closes the link.
   std::optional<std::string> read_status();
+  // Its texts last until the next call.
+  std::optional<ParsedReply> read_reply(const ReplyLimits& limits);
 
   void add(std::span<const Bytes> argv);
   bool is_open() const { return fd_ >= 0; }
+  uint64_t connections() const { return connections_; }  // It rises with each new connection.
+  const std::string& tls_problem() const { return tls_problem_; }  // since the last connect
 
   int64_t db = 0;       // the selected database
   int64_t used_ms = 0;  // monotonic time of the last use
@@ -57,7 +63,10 @@ class BlockingLink {
   int fd_ = -1;
   std::shared_ptr<TlsSession> tls_;  // nullptr if the link has no TLS
   int64_t timeout_ms_ = 0;
+  uint64_t connections_ = 0;
+  std::string tls_problem_;
   std::string in_, out_;
+  size_t replied_ = 0;  // read_reply() has returned so many bytes of `in_`.
 };
 
 }  // namespace cobnut

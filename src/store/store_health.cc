@@ -80,6 +80,12 @@ void StoreHealth::set_fenced(bool fenced) {
                shown_name_.c_str());
 }
 
+void StoreHealth::set_held_back(const char* why) {
+  if (held_back_.exchange(why) == why || why == nullptr) return;
+  note_error(why);
+  log::warning("store", "the map '%s' sends nothing: %s", shown_name_.c_str(), why);
+}
+
 void StoreHealth::set_writers_flaw(const std::string& warning) {
   MutexLock lock(mutex_);
   if (std::exchange(writers_flaw_, warning) == warning) return;
@@ -112,6 +118,7 @@ std::string StoreHealth::last_error() const {
 }
 
 std::string StoreHealth::outage(Side side) const {
+  if (const char* const why = held_back_.load(); side == kWrites && why != nullptr) return why;
   if (side == kWrites && is_fenced()) return "another server writes to the store of this map";
   if (failures_in_a_row_[side].load() < kOutageFailures) return {};
   const MutexLock lock(mutex_);

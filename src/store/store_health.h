@@ -39,13 +39,15 @@ class StoreHealth {
   void note_error(const std::string& cause);  // Records an error that is not the store's fault.
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
+  // Says why this server leaves the store to another one, which counts as fenced. nullptr ends it.
+  void set_held_back(const char* why);
   // An empty text clears these two.
   void set_writers_flaw(const std::string& warning);  // why cobnut_writers cannot be used
   void set_held_up(const std::string& key);           // the key for whose write others wait
   void note_lost_commits();  // The database lacks a batch that it has confirmed.
 
   bool is_failing(Side side) const { return failures_in_a_row_[side].load() > 0; }
-  bool is_fenced() const { return is_fenced_.load(); }
+  bool is_fenced() const { return is_fenced_.load() || held_back_.load() != nullptr; }
   std::string last_error() const;
   // Returns the error that clients get during an outage, or an empty string if there is none.
   std::string outage(Side side) const;
@@ -61,6 +63,7 @@ class StoreHealth {
   std::array<std::atomic<uint64_t>, 2> requests_{}, requests_us_{};
   std::atomic<uint64_t> failures_{0}, rows_refused_{0}, lost_commits_{0};
   std::atomic<bool> is_fenced_{false};
+  std::atomic<const char*> held_back_{nullptr};
   mutable Mutex mutex_;
   std::string last_error_ GUARDED_BY(mutex_);
   // By Side. Unlike last_error_, these are not the refusal of some key.

@@ -19,6 +19,9 @@ constexpr int64_t kCheckEveryMs = 1000;
 constexpr int64_t kReplicaSilenceMs = 2000, kReplicaReturnMs = 5000;
 constexpr int64_t kHandoverGapMs = 1000;   // No monitor replaces a new master so soon.
 constexpr int64_t kClaimsMostMs = 60'000;  // the longest wait for a name, if a lease never ends
+constexpr char kNameMayBeInUse[] =
+    "the server that owns the archive may write to this store. If this one replaces it, send "
+    "ARCHIVE AS SUCCESSOR";
 
 }  // namespace
 
@@ -50,6 +53,7 @@ std::optional<int64_t> WriterSession::prepare(uint64_t role_epoch) {
 
 std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
   const int64_t now_ms = monotonic_clock_ms();
+  if (const std::optional<int64_t> wait_ms = hold_back()) return wait_ms;
   if (!is_open_) return open(role_epoch, now_ms);
   if (!check_gap(now_ms)) return kSoonMs;
   keep_alive(now_ms);
@@ -156,8 +160,36 @@ bool WriterSession::check_gap(int64_t now_ms) {
 // ---- Fencing (O7)
 
 void WriterSession::take_by_force() {
-  forces_next_fence_ |= context_.health.is_fenced();
+  is_ordered_ = context_.health.is_fenced() && rights() != StoreRights::kNone;
+  forces_next_fence_ |= is_ordered_;
   failures_ = 0;
+}
+
+StoreRights WriterSession::rights() const {
+  const StoreRights rights = store_rights_of(server_.archive);
+  return is_ordered_ && rights == StoreRights::kFreeNames ? StoreRights::kAll : rights;
+}
+
+// Returns how long to sleep, if the name must be left to another server. A name that was taken once
+// is not tried again, because it is also free while its owner restarts. Only a claim can tell
+// whether a name is free.
+std::optional<int64_t> WriterSession::hold_back() {
+  const StoreRights now = rights();
+  if (now == StoreRights::kAll) is_name_taken_ = false;
+  const bool may_be_in_use = !is_open_ && (is_name_taken_ || !link_.knows_claims());
+  if (now == StoreRights::kAll || (now != StoreRights::kNone && !may_be_in_use)) {
+    context_.health.set_held_back(nullptr);
+    return std::nullopt;
+  }
+  answer_columns(context_.columns.asked());
+  if (now == StoreRights::kUnknown) return kSoonMs;
+  context_.health.set_held_back(now == StoreRights::kNone ? kCopyWritesNoStore : kNameMayBeInUse);
+  if (is_open_) connections_.close();  // This frees the name.
+  close();
+  if (std::exchange(was_held_back_, true)) return kIdleMs;
+  if (!server_.cluster.has_bus()) suspect_other_writer();  // as when it is fenced
+  wake_loader_();
+  return 0;
 }
 
 std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) {
@@ -179,16 +211,20 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
       forces_next_fence_ && now_ms - role_began_ms_ < kHandoverGapMs &&
       server_.stores.promotion_in(role_epoch).succession == Succession::kAll;
   StoreLink::Claim claim = StoreLink::Claim::kFree;
-  if (const MaybeStoreFailure failed = fence(&claim)) {
-    fail(*failed);
+  const bool only_if_free = rights() != StoreRights::kAll;
+  if (const MaybeStoreFailure failed = fence(only_if_free, &claim)) {
+    is_name_taken_ = only_if_free && failed->kind == StoreFailure::Kind::kFenced;
+    if (!is_name_taken_) fail(*failed);
     return 0;
   }
+  const bool was_locked_out = std::exchange(was_held_back_, false) || was_fenced;
+  is_ordered_ = false;
   is_open_ = true;
   number_++;
   number_at_open_ = server_.stores.last_number();
   refused_until_ms_ = 0;
-  if (was_fenced) pending_takeover_ = Takeover{};
-  if (!server_.cluster.has_bus() && !was_fenced) {
+  if (was_locked_out) pending_takeover_ = Takeover{};
+  if (!server_.cluster.has_bus() && !was_locked_out) {
     // kUsed means that another owner id held the lock last. That is no sign of another writer in
     // the first session after this server's host, port or directory has changed, since the id may
     // be its own former one.
@@ -211,7 +247,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
 // Takes the map's lock in the store: by CLAIM, which fails if another server holds it, or by FENCE,
 // which takes it by force. A user's own store program does not know CLAIM, but its answer to PING
 // may say that another server holds the lock.
-MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
+MaybeStoreFailure WriterSession::fence(bool only_if_free, StoreLink::Claim* claim) {
   const Store& store = context_.store;
   const bool is_node = server_.cluster.has_bus();
   // A failover group uses the same lock name as a standalone server. So it also locks out the
@@ -221,8 +257,11 @@ MaybeStoreFailure WriterSession::fence(StoreLink::Claim* claim) {
       (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().replica_set_id
                                      : store.source.writer);
   if (link_.has_lost_name()) link_.forget_name();
-  if (!forces_next_fence_ && link_.knows_claims())
-    return link_.claim(fence_name_, context_.tenure.owner(), claim);
+  if ((!forces_next_fence_ || only_if_free) && link_.knows_claims()) {
+    MaybeStoreFailure failed = link_.claim(fence_name_, context_.tenure.owner(), claim);
+    if (!failed) forces_next_fence_ = false;
+    return failed;
+  }
   if (!forces_next_fence_ && number_ > 0 && !is_node) {
     MaybeStoreFailure failed = link_.ping();
     if (failed && failed->kind == StoreFailure::Kind::kFenced) return failed;

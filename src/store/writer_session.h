@@ -4,6 +4,7 @@
 //
 // Only a promotion, a start in a cluster or an operator takes the name by force. After any other
 // start, or a lost session, the node claims the name. A claim fails while another server holds it.
+// A restored or a staging server has fewer rights than that (server_state/archive.h).
 //
 // Times are monotonic. Owner: the writer's thread.
 #pragma once
@@ -14,6 +15,7 @@
 #include <string>
 #include <utility>
 
+#include "server_state/archive.h"
 #include "store/attempts/attempt_log.h"
 #include "store/store_context.h"
 #include "store/takeover.h"
@@ -102,8 +104,10 @@ class WriterSession {
  private:
   bool finish_takeover(uint64_t role_epoch, int64_t now_ms);
   std::optional<Takeover> judge_role(uint64_t role_epoch, int64_t now_ms);
+  StoreRights rights() const;
+  std::optional<int64_t> hold_back();
   std::optional<int64_t> open(uint64_t role_epoch, int64_t now_ms);
-  MaybeStoreFailure fence(StoreLink::Claim* claim);
+  MaybeStoreFailure fence(bool only_if_free, StoreLink::Claim* claim);
   std::optional<bool> are_replicas_back(int64_t heard_since_ms, int64_t until_ms, int64_t now_ms);
   bool check_gap(int64_t now_ms);
   void keep_alive(int64_t now_ms);
@@ -128,6 +132,9 @@ class WriterSession {
 
   bool is_open_ = false;
   bool forces_next_fence_ = false;
+  bool is_name_taken_ = false;  // A claim with StoreRights::kFreeNames was refused.
+  bool was_held_back_ = false;  // since the last session
+  bool is_ordered_ = false;     // MAP.STORE RETRY gives the next attempt all rights.
   uint64_t number_ = 0;
   // When the current session began, if another server may have written just before it. It is 0 once
   // that is ruled out or dealt with.

@@ -197,6 +197,10 @@ class MockIssuer(Service):
         headers, form = request.headers, dict(parse_qsl(request.body.decode()))
         if request[:2] == ("PUT", "/latest/api/token") and "x-aws-ec2-metadata-token-ttl-seconds" in headers:
             return Reply(body=self.proof.encode())
+        if form.get("Action") == "AssumeRole":
+            is_hashed = headers["x-amz-content-sha256"] == hashlib.sha256(request.body).hexdigest()
+            is_signed = is_hashed and "/sts/aws4" in headers["authorization"] and not self.s3.refusal(request)
+            form["WebIdentityToken"] = self.proof if is_signed else ""
         shown = {"/sts": form.get("RoleArn") == self.ROLE and form["WebIdentityToken"],
                  "/container": headers.get("authorization"),
                  **dict.fromkeys([self.ROLES, f"{self.ROLES}role"], headers.get("x-aws-ec2-metadata-token"))}

@@ -13,6 +13,7 @@ namespace cobnut::archive {
 
 constexpr char kHistoriesPrefix[] = "histories/", kBasesPrefix[] = "bases/";
 constexpr char kDataPrefix[] = "data/", kShardsPrefix[] = "shards/";
+constexpr char kChecksPrefix[] = "checks/";  // Its objects only test the bucket, and go at once.
 
 // Returns a name such as 20270105T140210.123Z-9f3c2a1b. The time comes first, so names sort by it.
 std::string new_history_name(int64_t unix_ms);

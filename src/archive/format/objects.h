@@ -95,6 +95,7 @@ struct History {
 
   std::string name, server;
   int64_t keep_ms = 0;  // Its master has this archive-keep.
+  int64_t sign_ms = 0;  // Even an idle master writes a manifest this often. With 0 it does not.
 
   // Its data have passed through these histories, the newest first. The last one had no ancestors.
   std::vector<std::string> ancestors;

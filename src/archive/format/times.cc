@@ -1,10 +1,13 @@
 #include "archive/format/times.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <ctime>
 #include <tuple>
 
+#include "base/numbers.h"
 #include "base/quoting.h"
+#include "base/text.h"
 #include "config/durations.h"
 
 namespace cobnut::archive {
@@ -53,7 +56,7 @@ std::optional<int64_t> local_seconds(const tm& written) {
 
 std::optional<int64_t> zoned_seconds(const tm& written, TimeText zone) {
   int64_t east_minutes = 0;
-  if (!zone.take("Z") && !zone.take("UTC")) {
+  if (!zone.take("Z") && !zone.take("UTC") && !zone.take("GMT")) {
     const bool is_east = zone.take("+");
     if (!is_east && !zone.take("-")) return std::nullopt;
     const int64_t hours = zone.number(2);
@@ -65,6 +68,33 @@ std::optional<int64_t> zoned_seconds(const tm& written, TimeText zone) {
   const int64_t seconds = timegm(&normal) - east_minutes * 60;
   if (zone.failed || !zone.rest.empty() || !is_same_time(normal, written)) return std::nullopt;
   return seconds;
+}
+
+// Takes one part of a duration, such as "10m" or "10 minutes", from the front of the text.
+std::optional<int64_t> take_duration_ms(Bytes& text, int64_t most_ms) {
+  constexpr Bytes kDigits = "0123456789";
+  const size_t digits = text.find_first_not_of(kDigits);
+  if (digits == 0 || digits == Bytes::npos) return std::nullopt;
+  const size_t end = std::min(text.find_first_of(kDigits, digits), text.size());
+  const std::string number(text.substr(0, digits));
+  Bytes unit = trimmed(text.substr(digits, end - digits));
+  text.remove_prefix(end);
+  if (unit.empty()) return std::nullopt;
+  for (const Bytes word : {"seconds", "secs", "minutes", "mins", "hours", "hrs", "days"}) {
+    if (word.starts_with(unit)) unit = unit.substr(0, 1);
+  }
+  return parse_duration_ms(number + std::string(unit), most_ms);
+}
+
+// The zone is not known before the text is parsed, so this tries the days around today's in UTC.
+std::optional<int64_t> last_time_of_day(Bytes text, int64_t now_ms) {
+  constexpr size_t kDateBytes = 10;
+  for (const int days : {1, 0, -1, -2}) {
+    const std::string date = utc_text(now_ms + days * kDayMs).substr(0, kDateBytes);
+    const std::optional<int64_t> time_ms = parse_time(date + " " + std::string(text));
+    if (time_ms && *time_ms <= now_ms) return now_ms - *time_ms < kDayMs ? time_ms : std::nullopt;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -105,14 +135,30 @@ std::optional<int64_t> parse_time_ago(Bytes text, int64_t now_ms) {
   constexpr Bytes kAgo = " ago";
   if (!text.ends_with(kAgo)) return std::nullopt;
   text.remove_suffix(kAgo.size());
-  const size_t digits = text.find_first_not_of("0123456789");
-  if (digits == 0 || digits == Bytes::npos) return std::nullopt;
-  Bytes unit = trimmed(text.substr(digits));
-  for (const Bytes word : {"seconds", "minutes", "hours", "days"}) {
-    if (word.starts_with(unit)) unit = unit.substr(0, 1);
+  if (text.empty()) return std::nullopt;
+  while (!text.empty()) {
+    const std::optional<int64_t> ms = take_duration_ms(text, now_ms);
+    if (!ms) return std::nullopt;
+    now_ms -= *ms;
   }
-  const auto ms = parse_duration_ms(std::string(text.substr(0, digits)).append(unit), now_ms);
-  return ms ? std::optional(now_ms - *ms) : std::nullopt;
+  return now_ms;
+}
+
+std::optional<int64_t> parse_until(Bytes text, int64_t now_ms) {
+  constexpr size_t kSecondsDigits = 10, kMillisecondsDigits = 13;
+  if (text == "now") return now_ms;
+  if (text.ends_with("ago")) return parse_time_ago(text, now_ms);
+  if (const std::optional<int64_t> number = parse_int(text); number && *number > 0) {
+    if (text.size() == kSecondsDigits) return *number * 1000;
+    if (text.size() == kMillisecondsDigits) return number;
+  }
+  return text.find(':') == 2 ? last_time_of_day(text, now_ms) : parse_time(text);
+}
+
+Error wrong_until(Bytes text) {
+  return Error{"--until " + printable(text) +
+               ": write a time such as \"2027-01-05 14:02:10\" or \"10m ago\". Around a change "
+               "of daylight saving, add a zone such as +02:00"};
 }
 
 }  // namespace cobnut::archive

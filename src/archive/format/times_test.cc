@@ -37,5 +37,18 @@ TEST_CASE("a time ago") {
     CHECK_MESSAGE(!parse_time_ago(text, 1'000'000), std::string(text));
 }
 
+TEST_CASE("the times that the server prints, and those that people type") {
+  const int64_t now_ms = *parse_time("2027-01-05 14:00Z");
+  const std::pair<Bytes, Bytes> cases[] = {
+      {"1798918128693", "2027-01-02T19:28:48.693Z"}, {"1798918128", "2027-01-02T19:28:48.000Z"},
+      {"13:02:10Z", "2027-01-05T13:02:10.000Z"},     {"14:02:10 GMT", "2027-01-04T14:02:10.000Z"},
+      {"01:30+12:00", "2027-01-05T13:30:00.000Z"},   {"10 mins ago", "2027-01-05T13:50:00.000Z"},
+      {"1h30m ago", "2027-01-05T12:30:00.000Z"},     {"now", "2027-01-05T14:00:00.000Z"}};
+  for (const auto& [text, wanted] : cases)
+    CHECK_MESSAGE(utc_text(parse_until(text, now_ms).value_or(0)) == wanted, std::string(text));
+  for (const Bytes text : {"20270105", "202701051400", "25:00", "1h30 ago", " ago"})
+    CHECK_MESSAGE(!parse_until(text, now_ms), std::string(text));
+}
+
 }  // namespace
 }  // namespace cobnut::archive

@@ -12,7 +12,6 @@
 namespace cobnut::archive {
 namespace {
 
-using Catalogs = std::map<std::string, Catalog>;
 using Candidates = std::vector<const ListedHistory*>;
 
 // ---- histories
@@ -32,8 +31,32 @@ void prefer(Candidates& candidates, Fits fits) {
 // choice.
 bool outdates(const ListedHistory& later, const ListedHistory& earlier) {
   const bool has_older_data = !later.ancestors.empty() && later.ancestors.back() <= earlier.name;
-  return later.since_ms > earlier.until_ms &&
-         (has_older_data || later.until_ms - earlier.until_ms > later.keep_ms);
+  return (has_older_data && later.since_ms > earlier.until_ms) ||
+         later.until_ms - earlier.until_ms > later.keep_ms;
+}
+
+// Returns whether the server of `own`, or one whose data it has continued, was a master beside that
+// of `other`. The two are then different deployments, or a fork. A master that has stepped down has
+// given way.
+bool ran_beside(const Catalog& catalog, const ListedHistory& own, const ListedHistory& other) {
+  if (own.end_reason == EndReason::kDemoted || other.end_reason == EndReason::kDemoted)
+    return false;
+  return std::ranges::any_of(catalog.histories, [&](const auto& entry) {
+    const ListedHistory& each = entry.second;
+    const bool is_own = &each == &own || (own.descends_from(each) && !other.descends_from(each));
+    return is_own && &each != &other && each.is_readable && each.since_ms <= other.until_ms &&
+           other.since_ms <= each.until_ms;
+  });
+}
+
+// Times never decide between such histories, until one has outlasted the other by archive-keep.
+bool are_rivals(const Catalog& catalog, const ListedHistory& a, const ListedHistory& b,
+                int64_t time_ms) {
+  const auto has_outlasted = [&](const ListedHistory& later, const ListedHistory& earlier) {
+    return std::min(time_ms, later.until_ms) - earlier.until_ms > later.keep_ms;
+  };
+  return &a != &b && !has_outlasted(a, b) && !has_outlasted(b, a) &&
+         (ran_beside(catalog, a, b) || ran_beside(catalog, b, a));
 }
 
 Error ask_for_history(const Candidates& candidates) {
@@ -87,17 +110,49 @@ void add_slots(const std::string& text, std::bitset<kSlots>& slots) {
   }
 }
 
+// The slots of a shard at some time, and when its archive was last written before that.
+struct ShardClaim {
+  ShardSlots shard;
+  std::bitset<kSlots> slots;
+  int64_t heard_ms = 0;
+  int64_t since_ms = kNewestMs;  // Its archive begins at this time.
+};
+
+ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_ms) {
+  ShardClaim claim{.shard = {id, ""}, .slots = {}};
+  for (const auto& [name, history] : catalog.histories) {
+    if (!history.is_readable || history.since_ms > time_ms) continue;
+    claim.shard.slots = history.slots_at(time_ms);
+    claim.heard_ms = std::max(claim.heard_ms, history.until_ms);
+    claim.since_ms = std::min(claim.since_ms, history.since_ms);
+  }
+  if (auto master = history_at(catalog, time_ms); master.ok())
+    claim.shard.slots = (*master)->slots_at(time_ms);
+  add_slots(claim.shard.slots, claim.slots);
+  return claim;
+}
+
+// Returns whether all slots of a shard have passed to others, which were heard later. Its cluster
+// has then ended, or has lost the shard, without a last word about its slots.
+bool is_replaced(const ShardClaim& own, const std::vector<ShardClaim>& all, int64_t time_ms) {
+  std::bitset<kSlots> left = own.slots;
+  for (const ShardClaim& other : all) {
+    const bool is_successor = other.since_ms > own.heard_ms;
+    if (is_successor && (left & other.slots).any()) return true;
+    if (own.heard_ms < std::min(other.heard_ms, time_ms) && other.since_ms <= own.since_ms)
+      left &= ~other.slots;
+  }
+  return left.none();
+}
+
 Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice& choice) {
   if (until.empty()) return Ok{};
   if (!until.starts_with(kBeforeFlush)) {
-    const auto time_ms = until.ends_with("ago") ? parse_time_ago(until, now_ms) : parse_time(until);
-    if (time_ms) {
+    if (const std::optional<int64_t> time_ms = parse_until(until, now_ms)) {
       choice.time_ms = *time_ms;
       return Ok{};
     }
-    return Error{"--until " + printable(until) +
-                 ": write a time such as \"2027-01-05 14:02:10\" or \"10m ago\". Around a change "
-                 "of daylight saving, add a zone such as +02:00"};
+    return wrong_until(until);
   }
   for (const auto& [shard, catalog] : catalogs) {
     for (const auto& [name, history] : catalog.histories) {
@@ -111,6 +166,24 @@ Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice&
   return Error{"--until " + printable(until) + ": the archive lists no such flush"};
 }
 
+// During a migration two shards may both list some slots, since each goes by its own clock. If most
+// slots are listed twice, the shards belong to two clusters.
+Status check_one_cluster(const std::vector<ShardSlots>& shards) {
+  std::bitset<kSlots> once, twice;
+  for (const ShardSlots& shard : shards) {
+    std::bitset<kSlots> slots;
+    add_slots(shard.slots, slots);
+    twice |= once & slots;
+    once |= slots;
+  }
+  if (twice.count() <= kSlots / 2) return Ok{};
+  std::string text = "several clusters have written to this archive. Choose a shard by its id:";
+  for (const ShardSlots& shard : shards) {
+    if (!shard.slots.empty()) text += "\n  --shard " + shard.id + "  slots " + shard.slots;
+  }
+  return Error{text};
+}
+
 Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int64_t time_ms) {
   for (const auto& [shard, catalog] : catalogs) {
     if (wish.shard.empty() && catalog.find(wish.history) != nullptr) return shard;
@@ -121,6 +194,7 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
   if (wish.shard.empty() && catalogs.size() == 1) return catalogs.begin()->first;
   const std::vector<ShardSlots> shards = shards_at(catalogs, time_ms);
   if (shards.empty()) return Error{"--shard: this is not the archive of a cluster"};
+  RETURN_IF_ERROR(check_one_cluster(shards));
   std::string text = wish.shard.empty() ? "this is the archive of a cluster. Choose a shard:"
                                         : "there was no such shard at that time. Choose one:";
   for (size_t i = 0; i < shards.size(); i++) {
@@ -164,6 +238,7 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
     if (!history.is_readable && began_ms_of(name) <= time_ms) return Error{history.problem};
     if (history.is_readable && history.since_ms <= time_ms) candidates.push_back(&history);
   }
+  const Candidates all = candidates;
   prefer(candidates, [&](const History& each) { return time_ms <= each.changed_ms; });
   prefer(candidates, [&](const History& each) {
     return each.end_reason != EndReason::kDemoted || time_ms <= each.until_ms ||
@@ -172,6 +247,10 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   prefer(candidates, [&](const ListedHistory& each) {
     return std::ranges::none_of(candidates, [&](auto* other) { return outdates(*other, each); });
   });
+  for (const ListedHistory* other : all) {
+    if (candidates.size() == 1 && are_rivals(catalog, *candidates[0], *other, time_ms))
+      return ask_for_history(all);
+  }
   if (candidates.size() > 1) return ask_for_history(candidates);
   if (candidates.empty() || is_in_gap(catalog, *candidates[0], time_ms))
     return name_nearest_points(catalog, time_ms);
@@ -181,17 +260,14 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
 // A shard keeps its number even if the time lies in a gap of its archive, so that no other shard is
 // restored in its place.
 std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
-  std::vector<ShardSlots> shards;
+  std::vector<ShardClaim> claims;
   for (const auto& [id, catalog] : catalogs) {
-    if (id.empty()) continue;
-    std::string slots;
-    for (const auto& [name, history] : catalog.histories) {
-      if (history.is_readable && history.since_ms <= time_ms) slots = history.slots_at(time_ms);
-    }
-    if (auto master = history_at(catalog, time_ms); master.ok())
-      slots = (*master)->slots_at(time_ms);
-    shards.push_back({id, slots});
+    if (!id.empty()) claims.push_back(claim_at(id, catalog, time_ms));
   }
+  std::vector<ShardSlots> shards;
+  for (const ShardClaim& claim : claims)
+    shards.push_back(
+        {claim.shard.id, is_replaced(claim, claims, time_ms) ? "" : claim.shard.slots});
   std::ranges::sort(shards, {}, [](const ShardSlots& shard) {
     return std::tuple(shard.slots.empty(), strtoul(shard.slots.c_str(), nullptr, 10), shard.id);
   });
@@ -209,6 +285,25 @@ Status check_all_slots(const Catalogs& catalogs) {
   return Error{
       std::to_string(kSlots - slots.count()) +
       " slots are in no shard: a master has not archived yet, or its object in shards/ is missing"};
+}
+
+Result<std::vector<std::string>> all_shards(const Catalogs& catalogs, const std::string& until,
+                                            int64_t now_ms) {
+  Choice choice;
+  RETURN_IF_ERROR(read_until(catalogs, until, now_ms, choice));
+  const std::vector<ShardSlots> shards = shards_at(catalogs, choice.time_ms);
+  if (shards.empty() || catalogs.contains("")) return std::vector<std::string>(1);
+  RETURN_IF_ERROR(check_all_slots(catalogs));
+  RETURN_IF_ERROR(check_one_cluster(shards));
+  std::vector<std::string> ids;
+  std::bitset<kSlots> slots;
+  for (const ShardSlots& shard : shards) {
+    if (!shard.slots.empty()) ids.push_back(shard.id);
+    add_slots(shard.slots, slots);
+  }
+  if (slots.all()) return ids;
+  return Error{std::to_string(kSlots - slots.count()) +
+               " slots are in no shard at that time. Choose another time, or one --shard"};
 }
 
 // --until may name a flush of one shard while --shard names another. That other shard then stops
@@ -233,7 +328,8 @@ Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms
   const Flush* const own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr;
   if (own != nullptr)
     return Choice{*shard, *history, (*history)->base_before(*own), own->time_ms, own->record};
-  return Choice{*shard, *history, (*history)->base_at(time_ms), time_ms, std::nullopt};
+  return Choice{*shard,  *history,     (*history)->base_at(time_ms),
+                time_ms, std::nullopt, catalog.end_ms_of(**history)};
 }
 
 }  // namespace cobnut::archive

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,11 +22,11 @@ struct ShardSlots {
   std::string id, slots;
 };
 // Returns the shards in the order of their first slots at that time, by which --shard numbers them.
-// Shards without slots come last.
-std::vector<ShardSlots> shards_at(const std::map<std::string, Catalog>& catalogs, int64_t time_ms);
+// Shards without slots come last. A shard whose slots have passed to later ones has none.
+std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms);
 
 // Fails if some slot has never belonged to any of these shards, since a shard may then be missing.
-Status check_all_slots(const std::map<std::string, Catalog>& catalogs);
+Status check_all_slots(const Catalogs& catalogs);
 
 // Says what a restore fetches. The pointers point into the catalogs.
 struct Choice {
@@ -37,13 +36,18 @@ struct Choice {
   int64_t time_ms = kNewestMs;
   // If this is set, the restore stops before the flush at this offset, and not by `time_ms`.
   std::optional<aof::LogOffset> before;
+  int64_t end_ms = 0;  // The history can restore the times up to this one.
 };
+
+// Returns the ids of the shards that have slots at the time of `until`. Outside of a cluster that
+// is the empty id.
+Result<std::vector<std::string>> all_shards(const Catalogs& catalogs, const std::string& until,
+                                            int64_t now_ms);
 
 // These are the values of --until, --history and --shard. Each is empty if it was not given.
 struct Wish {
   std::string until, history, shard;
 };
-Result<Choice> choose(const std::map<std::string, Catalog>& catalogs, const Wish& wish,
-                      int64_t now_ms);
+Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms);
 
 }  // namespace cobnut::archive

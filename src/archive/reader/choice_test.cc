@@ -50,6 +50,22 @@ TEST_CASE("a restore follows the master of that time") {
     CHECK(master_at(archive, 160).starts_with("several histories"));
     CHECK(master_at(archive, kNewestMs).starts_with("several histories"));
   }
+  SUBCASE("times do not decide between two deployments") {
+    History staging = archive.add_history(150, 250);
+    CHECK(master_at(archive, 220).starts_with("several histories"));
+    staging = archive.add_history(300, 400, &staging);
+    CHECK(master_at(archive, 350).starts_with("several histories"));
+    staging.changed_ms = staging.until_ms = 2000;
+    archive.publish(staging);
+    CHECK(master_at(archive, 220).starts_with("several histories"));
+    CHECK(master_at(archive, 1900) == staging.name);
+  }
+  SUBCASE("a manifest that the bucket refuses reaches only its own points") {
+    const History second = archive.add_history(300, 400, &first);
+    archive.refused = {VersionId{first.name, 1}.name()};
+    CHECK(master_at(archive, kNewestMs) == second.name);
+    CHECK(master_at(archive, 150).starts_with("cannot read"));
+  }
   SUBCASE("an old master that returns and steps down does not count") {
     const History promoted = archive.add_history(300, 310, &first);
     History returned = archive.add_history(400, 410, &first);
@@ -62,6 +78,35 @@ TEST_CASE("a restore follows the master of that time") {
     archive.objects.erase(VersionId{second.name, 1}.name());
     CHECK(master_at(archive, kNewestMs).ends_with(second.name + ".* is missing"));
     CHECK(master_at(archive, 150) == first.name);
+  }
+}
+
+TEST_CASE("at any time a slot belongs to one numbered shard") {
+  Catalogs catalogs;
+  const auto add_shard = [&](const char* id, const char* slots, int64_t since_ms,
+                             int64_t until_ms) {
+    testing::TestArchive archive;
+    History history = archive.add_history(since_ms, until_ms);
+    history.slot_changes = {{since_ms, slots}};
+    archive.publish(history);
+    catalogs[id] = *Catalog::read(archive);
+  };
+  const auto shard_at = [&](int64_t time_ms, const char* number) {
+    Result<Choice> choice = choose(catalogs, {"now", "", number}, time_ms);
+    return choice.ok() ? choice->shard : choice.error();
+  };
+  add_shard("a", "0-8191", 100, 200);
+  add_shard("b", "8192-16383", 100, 120);
+  SUBCASE("a new cluster follows") {
+    add_shard("c", "0-99", 300, 400);
+    add_shard("d", "100-16383", 300, 400);
+    CHECK(shard_at(150, "0") + shard_at(150, "1") == "ab");
+    CHECK(shard_at(350, "0") + shard_at(350, "1") == "cd");
+    CHECK(shard_at(350, "2").starts_with("there was no such shard"));
+  }
+  SUBCASE("two clusters run at once") {
+    add_shard("c", "0-16383", 110, 400);
+    CHECK(shard_at(150, "0").starts_with("several clusters"));
   }
 }
 

@@ -1,11 +1,13 @@
 #include "archive/reader/download.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "archive/format/manifest_text.h"
 #include "archive/format/times.h"
 #include "archive/reader/listing.h"
 #include "archive/reader/log_builder.h"
+#include "archive/shard_bucket.h"
 #include "base/clock.h"
 
 namespace cobnut::archive {
@@ -15,8 +17,8 @@ constexpr int64_t kProgressEveryMs = 2000;
 
 class Download {
  public:
-  Download(Bucket& bucket, const aof::LogDirectory& directory, FILE* progress)
-      : builder_(directory), bucket_(bucket), progress_(progress) {}
+  Download(const DownloadJob& job, PieceReader& reader)
+      : builder_(job.directory), reader_(reader), progress_(job.progress) {}
 
   // The files N.log come last, so that the stream can continue the newest.
   Status fetch_base(const BaseId& id, const Base& base) {
@@ -38,11 +40,11 @@ class Download {
 
   // A master may have sent more pieces than its manifest counts. Some services show the last of
   // them before it is complete.
-  Status fetch_stream(const Choice& choice, const Base& base) {
+  Status fetch_stream(const Choice& choice, const Base& base, Bytes last_records) {
     builder_.begin_stream({base.from, base.marks, choice.time_ms, choice.before});
     PieceId id{{choice.history->name, Series::Kind::kStream}, base.next_stream_piece};
     for (; !builder_.is_done(); id.number++) {
-      auto object = bucket_.get(id.name());
+      auto object = reader_.get(id);
       RETURN_IF_ERROR(object);
       Result<Piece> piece = decode(id, *object);
       if (piece.ok()) {
@@ -56,11 +58,13 @@ class Download {
         break;
       }
     }
-    return builder_.finish();
+    return builder_.finish(last_records);
   }
 
+  bool has_disk_failed() const { return builder_.has_disk_failed(); }
+
   int64_t time_reached(const Choice& choice) const {
-    const int64_t end_ms = std::max(choice.history->until_ms, builder_.newest_ms());
+    const int64_t end_ms = std::max(choice.end_ms, builder_.newest_ms());
     return builder_.is_done() ? choice.time_ms : std::min(choice.time_ms, end_ms);
   }
 
@@ -68,7 +72,7 @@ class Download {
   Status fetch_file(const ArchivedFile& file) {
     for (const PieceRun& run : file.runs) {
       for (PieceId id = run.first; id.number - run.first.number < run.count; id.number++) {
-        auto object = bucket_.get(id.name());
+        auto object = reader_.get(id);
         RETURN_IF_ERROR(object);
         Result<Piece> piece = decode(id, *object);
         RETURN_IF_ERROR(piece);
@@ -97,21 +101,60 @@ class Download {
   }
 
   LogBuilder builder_;
-  Bucket& bucket_;
+  PieceReader& reader_;
   FILE* const progress_;
   std::string buffer_;
   uint64_t bytes_ = 0, base_bytes_ = 0;
   int64_t shown_ms_ = monotonic_clock_ms();
 };
 
+// Returns the pieces in the order in which Download takes them.
+std::vector<PieceRun> plan_of(const Base& base, const History& history) {
+  using Kind = aof::FileHeader::Kind;
+  std::vector<PieceRun> plan;
+  for (const Kind kind : {Kind::kKept, Kind::kLog}) {
+    for (const auto& [name, file] : base.files) {
+      if (name.kind == kind) plan.insert(plan.end(), file.runs.begin(), file.runs.end());
+    }
+  }
+  plan.push_back({{{history.name, Series::Kind::kStream}, base.next_stream_piece},
+                  beyond(history.stream_pieces + 1, base.next_stream_piece)});
+  return plan;
+}
+
+// Finds the large pieces, of which only a few may be in memory at once. The size of a file tells
+// that for a base. A short stream is not worth a listing, so all of its pieces count as large.
+ListedPieces find_large_pieces(Bucket& bucket, const Base& base, const PieceRun& stream) {
+  constexpr uint64_t kSmallFileBytesMax = 1 << 20, kShortStreamPiecesMax = 32;
+  ListedPieces pieces;
+  const std::string directory = kDataPrefix + stream.first.series.history + "/";
+  if (stream.count <= kShortStreamPiecesMax || !pieces.add(bucket, directory).ok())
+    pieces.large.add_from(stream.first);
+  for (const auto& [name, file] : base.files) {
+    for (const PieceRun& run : file.runs) {
+      if (file.end > kSmallFileBytesMax && !pieces.all.contains(run.first)) pieces.large.add(run);
+    }
+  }
+  return pieces;
+}
+
 }  // namespace
 
-Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
-                         const aof::LogDirectory& directory, FILE* progress) {
-  Download running(bucket, directory, progress);
-  RETURN_IF_ERROR(running.fetch_base(*choice.base, base));
-  RETURN_IF_ERROR(running.fetch_stream(choice, base));
-  return running.time_reached(choice);
+Downloaded download(const DownloadJob& job) {
+  const Choice& choice = job.choice;
+  const std::unique_ptr<Bucket> whole = job.open();
+  ShardBucket bucket(*whole, choice.shard);
+  Result<Base> base = read_base(bucket, *choice.base);
+  if (!base.ok()) return {Error{base.error()}, true};
+  const std::vector<PieceRun> plan = plan_of(*base, *choice.history);
+  const ListedPieces listed = find_large_pieces(bucket, *base, plan.back());
+  PieceReader reader(job.open, choice.shard, plan, listed);
+  Download running(job, reader);
+  if (const Status fetched = running.fetch_base(*choice.base, *base); !fetched.ok())
+    return {Error{fetched.error()}, !running.has_disk_failed()};
+  const Status fetched = running.fetch_stream(choice, *base, job.last_records);
+  if (!fetched.ok()) return {Error{fetched.error()}};
+  return {running.time_reached(choice)};
 }
 
 }  // namespace cobnut::archive

@@ -1,19 +1,31 @@
-// download() fetches a base and the stream after it, one piece at a time, and builds a log from
-// them.
+// download() fetches a base and the stream after it, and builds a log from them.
 #pragma once
 
 #include <cstdint>
 #include <cstdio>
+#include <string>
 
-#include "archive/bucket.h"
 #include "archive/reader/choice.h"
+#include "archive/reader/piece_reader.h"
 #include "persist/aof/files/log_files.h"
 
 namespace cobnut::archive {
 
-// Returns the Unix time whose data the log holds. That is earlier than the chosen time if the
-// history ends before it.
-Result<int64_t> download(Bucket& bucket, const Choice& choice, const Base& base,
-                         const aof::LogDirectory& directory, FILE* progress);
+struct DownloadJob {
+  OpenBucket open;
+  const Choice& choice;
+  const aof::LogDirectory& directory;
+  std::string last_records;  // The log ends with these.
+  FILE* progress = nullptr;
+};
+
+struct Downloaded {
+  // This is the Unix time whose data the log holds. It is earlier than the chosen time if the
+  // history ends before that.
+  Result<int64_t> time_ms;
+  bool is_base_at_fault = false;  // An earlier base may serve instead.
+};
+
+Downloaded download(const DownloadJob& job);
 
 }  // namespace cobnut::archive

@@ -57,10 +57,8 @@ struct ShardLister {
     if (history.flushes.size() == History::kFlushesMax)
       listing.text += "note   earlier flushes are not listed\n";
     for (const Flush& flush : history.flushes) {
-      if (history.base_before(flush) == nullptr) continue;
-      listing.text += "flush  " + utc_text(flush.time_ms) + "  " +
-                      (flush.db ? "database " + std::to_string(*flush.db) : "all databases") +
-                      "  --until " + history.point_before(flush) + "\n";
+      if (history.base_before(flush) != nullptr)
+        listing.text += flush_line(flush, history.point_before(flush));
     }
   }
 
@@ -111,6 +109,12 @@ Result<Listing> list_once(Bucket& bucket) {
 Result<Listing> list_archive(Bucket& bucket) {
   Result<Listing> listing = list_once(bucket);
   return listing.ok() && listing->has_problems ? list_once(bucket) : listing;
+}
+
+std::string flush_line(const Flush& flush, const std::string& point) {
+  return "flush  " + utc_text(flush.time_ms) + "  " +
+         (flush.db ? "database " + std::to_string(*flush.db) : "all databases") + "  --until " +
+         point + "\n";
 }
 
 std::string size_text(uint64_t bytes) {

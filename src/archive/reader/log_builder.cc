@@ -37,7 +37,14 @@ bool LogBuilder::has_read(aof::FileName name, const ArchivedFile& file) const {
          file.end == read_ && frame_left_ == 0;
 }
 
-Status LogBuilder::finish() {
+Status LogBuilder::finish(Bytes last_records) {
+  if (!last_records.empty()) {
+    const FrameHeader frame{.bytes = last_records.size(),
+                            .records_sum = aof::sum_of(last_records),
+                            .now_ms = newest_ms_};
+    write_at(whole_bytes_, encode(frame, salt_, whole_bytes_).append(last_records));
+    whole_bytes_ += FrameHeader::kBytes + last_records.size();
+  }
   close_file();
   errno = aof::write_newest(directory_.descriptor(), {header_.number, whole_bytes_});
   check(errno == 0);

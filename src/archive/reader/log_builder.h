@@ -41,8 +41,10 @@ class LogBuilder {
   void begin_stream(const Stream& stream) { stream_ = stream; }
   bool is_done() const { return is_done_; }         // The log has reached the wanted point.
   int64_t newest_ms() const { return newest_ms_; }  // No copied frame is later than this.
-  // Syncs the last file, and writes the file `newest`, which names it.
-  Status finish();
+  bool has_disk_failed() const { return !disk_.ok(); }
+  // Appends a frame with these records, if there are any. Then it syncs the last file, and writes
+  // the file `newest`, which names it.
+  Status finish(Bytes last_records);
 
  private:
   // Each of these removes what it has read from the front of `bytes`. An error means damage.

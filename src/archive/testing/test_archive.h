@@ -1,9 +1,10 @@
 // TestArchive is a bucket in memory, for unit tests. It can also make up histories, whose times are
-// small numbers and whose pieces are empty.
+// small numbers and whose pieces cannot be decoded.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "archive/catalog.h"
@@ -17,9 +18,11 @@ struct TestArchive final : Bucket {
     return Ok{};
   }
   Result<std::optional<std::string>> get(const std::string& name) override {
+    if (reads_refused && refused.contains(name)) return Error{"cannot read " + name};
     return objects.contains(name) ? std::optional(objects[name]) : std::nullopt;
   }
   Status list(const std::string& directory, const Visit& visit) override {
+    if (is_away) return Error{"the bucket is away"};
     if (before_list) before_list(directory);
     for (const auto& [name, content] : objects) {
       if (name.starts_with(directory)) visit(name, content.size());
@@ -27,6 +30,7 @@ struct TestArchive final : Bucket {
     return Ok{};
   }
   Status remove(const std::string& name) override {
+    if (refused.contains(name)) return Error{"cannot delete " + name};
     if (removals_left-- == 0) return Error{"the bucket is away"};
     objects.erase(name);
     return Ok{};
@@ -56,7 +60,7 @@ struct TestArchive final : Bucket {
     history.newest_base.time_ms = time_ms;
     history.stream_pieces = number;
     const PieceId own{{history.name, Series::Kind::kBase}, number};
-    objects[own.name()] = objects[PieceId{{history.name}, number}.name()] = "";
+    objects[own.name()] = objects[PieceId{{history.name}, number}.name()] = "piece";
     Base base{.next_stream_piece = number, .next_base_piece = number + 1};
     base.files[{.number = 1}].append({old.value_or(own), 1});
     objects[history.newest_base.name()] = encode_base(history.newest_base.name(), base);
@@ -72,6 +76,9 @@ struct TestArchive final : Bucket {
   std::map<std::string, std::string> objects;
   std::function<void(const std::string& directory)> before_list;
   std::function<Status(const std::string& name, Bytes content)> before_put;  // It may fail the put.
+  std::set<std::string> refused;    // These objects cannot be deleted.
+  bool reads_refused = true;        // They cannot be read either.
+  bool is_away = false;             // Listings fail.
   size_t removals_left = SIZE_MAX;  // After so many removals, one fails.
 };
 

@@ -33,6 +33,27 @@ void Health::recover(Source source) {
   if (had_failed) log::info("archive", "%s no longer fails", kWorkOfSource[source]);
 }
 
+void Health::note_damage(const PieceId& id, const std::string& problem) {
+  MutexLock lock(mutex_);
+  if (damaged_.contains(id)) return;
+  damaged_.add(PieceRun{id, 1});
+  lock.unlock();
+  errors++;
+  log::warning("archive", "%s. The points that need it cannot be restored",
+               printable(problem).c_str());
+}
+
+bool Health::has_damage(const ArchivedFile& file) const {
+  const MutexLock lock(mutex_);
+  for (const PieceRun& run : file.runs) {
+    for (const auto& [first, end] : damaged_.ranges()) {
+      const bool overlaps = first.number < run.first.number + run.count && run.first.number < end;
+      if (overlaps && first.series == run.first.series) return true;
+    }
+  }
+  return false;
+}
+
 std::string Health::error() const {
   const MutexLock lock(mutex_);
   for (const Failure& failure : failures_) {

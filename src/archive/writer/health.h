@@ -1,5 +1,5 @@
-// Health collects the errors and counters of the archive's threads, for INFO and the server log.
-// Any thread.
+// Health collects the errors and counters of the archive's threads, for INFO, the server log and
+// the console. Any thread.
 #pragma once
 
 #include <array>
@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string>
 
+#include "archive/piece_set.h"
+#include "archive/writer/timeline.h"
 #include "base/mutex.h"
 
 namespace cobnut::archive {
@@ -23,7 +25,13 @@ class Health {
   // Returns the error of the first source that has one, or an empty text.
   std::string error() const;
 
+  // Logs and counts a damaged piece, once. No later base uses such a piece.
+  void note_damage(const PieceId& id, const std::string& problem);
+  bool has_damage(const ArchivedFile& file) const;
+
   std::atomic<uint64_t> sent_bytes{0}, bases{0}, errors{0}, gaps{0}, compression_us{0};
+  std::atomic<bool> has_counted_gap{false};  // `gaps` has the one before the next history.
+  Timeline timeline;
 
  private:
   struct Failure {
@@ -33,6 +41,7 @@ class Health {
 
   mutable Mutex mutex_;
   std::array<Failure, kSources> failures_ GUARDED_BY(mutex_);
+  PieceSet damaged_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut::archive

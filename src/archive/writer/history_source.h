@@ -40,6 +40,8 @@ class HistorySource {
 
   // Looks at the log, the replicas and the server's role again, and returns the result.
   virtual Progress update() = 0;
+  // Returns whether no other master can have been elected by now.
+  virtual bool serves() const = 0;
   // Ends the history. If it has ended already, the earlier reason stays.
   virtual void end(EndReason end_reason) = 0;
 

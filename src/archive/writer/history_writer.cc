@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "archive/format/manifest_text.h"
+#include "archive/format/times.h"
 #include "archive/writer/inheritance.h"
 #include "base/assert.h"
 #include "base/log.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr int64_t kIdleRoundMs = 100;
 constexpr int64_t kSyncPollMs = 5;
 constexpr int64_t kClockBackMostMs = 1000;
-constexpr int64_t kSaveSentEveryMs = 10'000;
+constexpr int64_t kSaveSentEveryMs = 10'000, kSaveSentInBaseEveryMs = 1000;
 constexpr uint64_t kBaseAfterLeastBytes = 1 << 20;
 constexpr uint64_t kSmallPiecesMax = 64;
 
@@ -111,15 +112,37 @@ Status HistoryWriter::inherit() {
   Result<Catalog> catalog = uploader_.read<Catalog>();
   RETURN_IF_ERROR(catalog);
   find_parent(history_, *catalog, next_base_, tail_);
+  report_beginning(*catalog);
+  health_.timeline.note_catalog(std::move(*catalog));
 
   base_.files = load_sent_files(tail_.directory());
   if (base_.files.empty()) return Ok{};
   Result<ListedPieces> listed = uploader_.read<ListedPieces>();
   RETURN_IF_ERROR(listed);
   std::erase_if(base_.files, [&](const auto& file) {
-    return listed->all.first_missing(file.second).has_value();
+    return listed->all.first_missing(file.second) || health_.has_damage(file.second);
   });
   return Ok{};
+}
+
+// Only this history knows that an earlier process has left changes unsent. A history that has ended
+// in this process has counted its own gap.
+void HistoryWriter::report_beginning(const Catalog& catalog) {
+  const auto is_restorable = [](const auto& entry) { return entry.second.is_restorable(); };
+  const ListedHistory* const parent = catalog.find(history_.parent);
+  if (parent == nullptr && std::ranges::any_of(catalog.histories, is_restorable)) {
+    log::warning("archive",
+                 "the archive holds other data, which this server does not continue. If it has "
+                 "lost them, restore them: see --list-archive");
+  }
+  const bool is_counted = health_.has_counted_gap.exchange(false);
+  if (parent == nullptr || is_counted || history_.leaves_ms >= history_.since_ms) return;
+  if (parent->end_reason != EndReason::kOpen) return;
+  health_.gaps++;
+  log::warning("archive", "the history %s lacks its last changes, so there is a gap from %s to %s",
+               parent->name.c_str(),
+               utc_text(std::max(parent->until_ms, history_.leaves_ms)).c_str(),
+               utc_text(history_.since_ms).c_str());
 }
 
 Status HistoryWriter::run_round() {
@@ -146,6 +169,7 @@ Status HistoryWriter::run_round() {
                         base_phase_ == BasePhase::kSending || progress.has_ended();
   if (!has_work) scanner_.close();
   RETURN_IF_ERROR(answer_other_master(now_ms));
+  RETURN_IF_ERROR(leave_sign(progress));
   return pause_(has_work ? 0 : kIdleRoundMs);
 }
 
@@ -172,6 +196,17 @@ Status HistoryWriter::answer_other_master(int64_t now_ms) {
   if (!source_.take_other_master()) return Ok{};
   history_.changed_ms = std::max(history_.changed_ms, now_ms);
   return publish(published_);
+}
+
+// Each manifest is a sign of life (L10). An idle master's sign also says that nothing has changed
+// up to now, unless another master may have been elected meanwhile.
+Status HistoryWriter::leave_sign(const Progress& progress) {
+  if (history_.sign_ms == 0 || monotonic_clock_ms() - version_ms_ < history_.sign_ms) return Ok{};
+  const Point& now = progress.acknowledged;
+  if (now.end.changed <= published_.end.changed && source_.serves())
+    history_.until_ms = std::max(history_.until_ms, now.time.unix_ms);
+  RETURN_IF_ERROR(check_last_manifest());
+  return put_manifest();
 }
 
 // The phases follow each other in the order of their declaration. Only become_ended() skips any.
@@ -301,12 +336,17 @@ Status HistoryWriter::publish(const Point& point) {
   published_ = point;
   RETURN_IF_ERROR(check_last_manifest());
   RETURN_IF_ERROR(put_manifest());
-  if (const int64_t now_ms = monotonic_clock_ms(); now_ms - saved_ms_ >= kSaveSentEveryMs) {
-    saved_ms_ = now_ms;
-    save_sent_files(tail_.directory(), known_files());
-  }
+  save_progress(kSaveSentEveryMs);
   if (phase_ != Phase::kFirstBase) source_.note_archived(published_);
   return Ok{};
+}
+
+// After a kill, the next history need not send these files again.
+void HistoryWriter::save_progress(int64_t every_ms) {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms - saved_ms_ < every_ms) return;
+  saved_ms_ = now_ms;
+  save_sent_files(tail_.directory(), known_files());
 }
 
 // Fails if the last manifest is gone. Then somebody has emptied the archive or unmounted its
@@ -329,9 +369,12 @@ Status HistoryWriter::check_last_manifest() {
 Status HistoryWriter::put_manifest() {
   history_.slot_changes = source_.slot_changes();
   history_.keep_ms = schedule_.keep_ms.load();
+  history_.sign_ms = schedule_.sign_ms.load();
   version_++;
+  version_ms_ = monotonic_clock_ms();
   const VersionId id{history_.name, version_};
   RETURN_IF_ERROR(uploader_.put(id.name(), encode_history(id, history_)));
+  health_.timeline.note_manifest(history_);
   if (version_ > History::kVersionsKept) {
     const VersionId old{history_.name, version_ - History::kVersionsKept};
     static_cast<void>(bucket_.remove(old.name()));  // If this fails, the pruner removes it later.
@@ -380,7 +423,8 @@ void HistoryWriter::begin_base() {
            .next_base_piece = 0,  // finish_base() sets it.
            .previous_ms = base_id_.time_ms};
   std::erase_if(base_.files, [&](const auto& file) {
-    return !next_base_.files.contains(file.first) || has_too_many_pieces(file.second);
+    return !next_base_.files.contains(file.first) || has_too_many_pieces(file.second) ||
+           health_.has_damage(file.second);
   });
   base_id_.number++;
   base_id_.time_ms = std::max({next_base_.time_ms, history_.changed_ms, base_id_.time_ms});
@@ -403,6 +447,7 @@ Status HistoryWriter::advance_base() {
     if (is_other_file) file = {};
     if (file.end < bytes) {
       RETURN_IF_ERROR(uploader_.send_piece(scanner_, base_upload_, file));
+      save_progress(kSaveSentInBaseEveryMs);
       return Ok{};
     }
     if (name == aof::FileName{.number = history_.end.file}) history_.end_salt = file.salt;
@@ -422,7 +467,7 @@ Status HistoryWriter::finish_base() {
   const bool is_first = phase_ == Phase::kFirstBase;
   if (is_first) become(Phase::kRestorable);
 
-  saved_ms_ = monotonic_clock_ms() - kSaveSentEveryMs;  // So publish() saves the list of files.
+  save_progress(0);
   RETURN_IF_ERROR(publish(published_));
   health_.bases++;
   health_.recover(Health::kHistory);

@@ -46,6 +46,8 @@ namespace cobnut::archive {
 // archive's threads see a CONFIG SET.
 struct Schedule {
   std::atomic<int64_t> interval_ms{0}, keep_ms{0};
+  std::atomic<int64_t> sign_ms{0};          // It follows from the interval.
+  std::atomic<bool> forces_pruning{false};  // ARCHIVE PRUNE waits for the pruner.
 };
 
 class HistoryWriter {
@@ -89,10 +91,12 @@ class HistoryWriter {
   Status await_first_base();
   Status open_history();
   Status inherit();
+  void report_beginning(const Catalog& catalog);
   Status run_round();
   Status send_pieces(const Progress& progress);
   void end_if_clock_went_back(int64_t now_ms);
   Status answer_other_master(int64_t now_ms);
+  Status leave_sign(const Progress& progress);
   void become(Phase next);
   void become_ended();
 
@@ -110,6 +114,7 @@ class HistoryWriter {
   Status publish(const Point& point);
   Status check_last_manifest();
   Status put_manifest();
+  void save_progress(int64_t every_ms);
 
   // -- bases
   bool is_base_due() const;
@@ -132,6 +137,7 @@ class HistoryWriter {
   Phase phase_ = Phase::kStarting;
   History history_;             // The next manifest says this. The stream is sent up to its `end`.
   uint64_t version_ = 0;        // The last manifest has this number.
+  int64_t version_ms_ = 0;      // It was written at this monotonic time.
   Point published_;             // The last manifest covers the log up to this point.
   int64_t start_pause_ms_ = 1;  // The pause in kStarting doubles with each step.
   int64_t latest_ms_ = 0;       // The clock or a change has shown no later Unix time than this.

@@ -29,6 +29,7 @@ struct ScriptedMaster final : HistorySource {
   std::vector<std::string> ancestors() const override { return earlier; }
   std::vector<SlotChange> slot_changes() const override { return {}; }
   Progress update() override { return progress; }
+  bool serves() const override { return has_lease; }
   void end(EndReason end_reason) override {
     if (!progress.has_ended()) progress.end_reason = end_reason;
   }
@@ -72,7 +73,7 @@ struct ScriptedMaster final : HistorySource {
   std::vector<std::string> earlier;
   Progress progress;
   std::optional<Point> archived;
-  bool disk_syncs = true, has_other_master = false;
+  bool disk_syncs = true, has_other_master = false, has_lease = true;
   int base_requests = 0, rewrites = 0;
 };
 
@@ -288,7 +289,7 @@ TEST_CASE_FIXTURE(WriterTest, "a later base reuses the pieces of the last base a
   CHECK(manifest().newest_base.number == 2);
   CHECK(!bucket.objects.contains(PieceId{{master->history, Series::Kind::kBase}, 2}.name()));
 
-  CHECK(prune(bucket, master->history, 10 * kDayMs, kDayMs)->own_damage.empty());
+  CHECK(prune(bucket, master->history, {10 * kDayMs, kDayMs})->own_damage.empty());
   CHECK(manifest().bases.size() == 1);
   CHECK(has_whole_file(1));
 }
@@ -305,7 +306,7 @@ TEST_CASE_FIXTURE(WriterTest, "a frame that is larger than a piece counts only w
   CHECK(has_whole_file(1));
 }
 
-TEST_CASE_FIXTURE(WriterTest, "an idle master sends nothing until it finds another master") {
+TEST_CASE_FIXTURE(WriterTest, "an idle master claims a change when it finds another master") {
   reach(WriterPhase::kRestorable);
   const size_t puts = attempts.size();
   step(3);
@@ -317,6 +318,20 @@ TEST_CASE_FIXTURE(WriterTest, "an idle master sends nothing until it finds anoth
   master->has_other_master = true;
   step();
   CHECK(Catalog::read(bucket)->successor_of(manifest()) == nullptr);
+}
+
+TEST_CASE_FIXTURE(WriterTest, "a sign extends the span only while no other master can lead") {
+  schedule.sign_ms = 1;
+  reach(WriterPhase::kRestorable);
+  const auto until_after_sign = [&] {
+    master->progress.acknowledged.time.unix_ms += 5000;
+    for (const size_t puts = attempts.size(); attempts.size() == puts;) step();
+    return manifest().until_ms;
+  };
+  const int64_t idle_ms = until_after_sign();
+  CHECK(idle_ms == master->progress.acknowledged.time.unix_ms);
+  master->has_lease = false;
+  CHECK(until_after_sign() == idle_ms);
 }
 
 TEST_CASE_FIXTURE(WriterTest, "any other failure ends the history") {

@@ -1,8 +1,8 @@
 #include "archive/writer/live_history.h"
 
+#include "archive/owner/standing.h"
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/quoting.h"
 #include "base/text.h"
 #include "persist/aof/aof_manager.h"
 #include "server_state/cluster.h"
@@ -11,7 +11,6 @@
 namespace cobnut::archive {
 namespace {
 
-constexpr Bytes kLineageRecord = "archive-history";
 constexpr size_t kAncestorsMax = 64;
 
 std::string shard_of(const Server& server) {
@@ -33,9 +32,7 @@ std::string slots_of(const Server& server) {
 // Returns the histories that the server's data have passed through, the newest first. A list that
 // is too long keeps the newest ones and the very first.
 std::vector<std::string> ancestors_in_data(Server& server) {
-  std::vector<std::string> names = split_quoted(server.replica_set_records.get(kLineageRecord))
-                                       .value_or(std::vector<std::string>());
-  std::erase_if(names, [](const std::string& each) { return !is_history_name(each); });
+  std::vector<std::string> names = lineage_of(server);
   if (names.size() > kAncestorsMax) names.erase(names.begin() + kAncestorsMax - 1, names.end() - 1);
   return names;
 }
@@ -62,6 +59,11 @@ bool leads(const Server& server) {
   if (!bus.has_bus()) return true;
   const auto view = bus.cluster->view();
   return !bus.is_down.load() && (!view->myself().slots.empty() || !view->open_slots.empty());
+}
+
+bool follows_master(const Server& server) {
+  const Replication* const replication = server.replication.replication;
+  return replication != nullptr && replication->stats().link == LinkState::kConnected;
 }
 
 LiveHistory::LiveHistory(Server& server, aof::AofManager& log)
@@ -92,6 +94,13 @@ void LiveHistory::begin(aof::ChangeFeed& feed) {
   is_named_in_data_ = true;
   ask_for_base();
 }
+
+bool LiveHistory::has_begun() const {
+  const MutexLock lock(mutex_);
+  return is_named_in_data_;
+}
+
+bool LiveHistory::serves() const { return server_.leads(monotonic_clock_ms()); }
 
 Progress LiveHistory::update() {
   const MutexLock lock(mutex_);
@@ -165,7 +174,7 @@ bool LiveHistory::is_synced(const aof::LogEnd& end) {
 }
 
 void LiveHistory::note_other_master(const std::string& server) {
-  if (!server_.leads(monotonic_clock_ms()) || update().has_ended()) return;
+  if (!serves() || update().has_ended()) return;
   log::warning("archive",
                "the server %s has also written to archive-url, so a restore may ask for --history",
                printable(server).c_str());

@@ -25,6 +25,7 @@ namespace cobnut::archive {
 
 // Returns whether this server is a master that may serve keys. Only such a server begins a history.
 bool leads(const Server& server);
+bool follows_master(const Server& server);  // It is a replica, and its link is up.
 
 class LiveHistory final : public HistorySource {
  public:
@@ -34,6 +35,7 @@ class LiveHistory final : public HistorySource {
   // first base. If the server cannot archive any more, it ends the history instead.
   // REQUIRES: all shards are held.
   void begin(aof::ChangeFeed& feed);
+  bool has_begun() const;
   // The pruner reports that `server` has begun a later history in this archive. If this master
   // still leads, the writer must show that in a manifest, even if no key changes (L5).
   void note_other_master(const std::string& server);
@@ -46,6 +48,7 @@ class LiveHistory final : public HistorySource {
   std::vector<std::string> ancestors() const override;
   std::vector<SlotChange> slot_changes() const override;
   Progress update() override;  // The main thread calls it too, since a transfer may take long.
+  bool serves() const override;
   void end(EndReason end_reason) override;
   aof::LogTail& tail() override { return *tail_; }
   void ask_for_base() override;

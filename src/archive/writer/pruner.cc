@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "archive/writer/scrubbing.h"
+
 namespace cobnut::archive {
 
 Pruner::~Pruner() {
@@ -33,33 +35,50 @@ void Pruner::run() {
     const int64_t now_ms = wall_clock_ms();
     const int64_t keep_ms = schedule_.keep_ms.load();
     const int64_t pause_ms = std::clamp(keep_ms / kPassesPerKeep, kLeastMs, pause_most_ms);
-    if (!live_.archived() || std::abs(now_ms - last_pass_ms) < pause_ms) continue;
-    Result<Pruned> pruned = prune_once(now_ms, keep_ms);
+    if (!live_.archived()) continue;
+    const bool is_forced = schedule_.forces_pruning.exchange(false);
+    if (!is_forced && std::abs(now_ms - last_pass_ms) < pause_ms) continue;
+    // After a start or a jump of the clock, a pass verifies no more pieces than usual.
+    scrubbed_ms_ = std::clamp(scrubbed_ms_, now_ms - 2 * pause_ms, now_ms);
+    const Status passed = pass({now_ms, keep_ms, is_forced});
     if (thread_.is_stopping()) return;
     last_pass_ms = now_ms;
-    if (pruned.ok()) {
+    if (passed.ok()) {
       pause_most_ms = kMostMs;
-      report(*pruned);
+      health_.recover(Health::kPruning);
     } else {
       const bool is_first_failure = pause_most_ms == kMostMs;
       pause_most_ms = is_first_failure ? kLeastMs : std::min(2 * pause_most_ms, kRetryMostMs);
-      health_.fail(Health::kPruning, pruned.error());
+      health_.fail(Health::kPruning, passed.error());
     }
   }
 }
 
 // Each pass announces the shard again, in case somebody has deleted that object.
-Result<Pruned> Pruner::prune_once(int64_t now_ms, int64_t keep_ms) {
+Status Pruner::pass(const Retention& retention) {
   ShardBucket bucket(*bucket_, live_.shard());
   RETURN_IF_ERROR(bucket.announce());
-  return prune(bucket, live_.name(), now_ms, keep_ms);
+  Result<Pruned> pruned = prune(bucket, live_.name(), retention);
+  RETURN_IF_ERROR(pruned);
+  if (!pruned->other_master.empty()) live_.note_other_master(pruned->other_master);
+  if (!pruned->own_damage.empty()) {
+    note_own_damage(pruned->own_damage);
+    return Ok{};
+  }
+  health_.timeline.note_catalog(std::move(pruned->catalog));
+  auto damaged = scrub(bucket, pruned->kept, scrubbed_ms_, retention.now_ms, retention.keep_ms);
+  RETURN_IF_ERROR(damaged);
+  scrubbed_ms_ = retention.now_ms;
+  for (const DamagedPiece& piece : *damaged) {
+    health_.note_damage(piece.id, piece.problem);
+    if (pruned->of_newest_point.contains(piece.id)) note_own_damage(piece.problem);
+  }
+  return pruned->refusal.empty() ? Status(Ok{}) : Error{pruned->refusal};
 }
 
-void Pruner::report(const Pruned& pruned) {
-  health_.recover(Health::kPruning);
-  if (!pruned.other_master.empty()) live_.note_other_master(pruned.other_master);
+void Pruner::note_own_damage(const std::string& problem) {
   const MutexLock lock(mutex_);
-  own_damage_ = pruned.own_damage;
+  own_damage_ = problem;
 }
 
 }  // namespace cobnut::archive

@@ -1,4 +1,4 @@
-// Pruner deletes old objects from time to time, as long as a history lasts. It has its own thread
+// Pruner deletes old objects and verifies others, as long as a history lasts. It has its own thread
 // and its own child process for the bucket, since a long listing must not hold up the stream.
 #pragma once
 
@@ -14,8 +14,7 @@ namespace cobnut::archive {
 
 class Pruner {
  public:
-  Pruner(std::unique_ptr<Bucket> bucket, LiveHistory& live, Health& health,
-         const Schedule& schedule)
+  Pruner(std::unique_ptr<Bucket> bucket, LiveHistory& live, Health& health, Schedule& schedule)
       : bucket_(std::move(bucket)), live_(live), health_(health), schedule_(schedule) {}
   ~Pruner();
   Pruner(const Pruner&) = delete;
@@ -28,13 +27,14 @@ class Pruner {
 
  private:
   void run();
-  Result<Pruned> prune_once(int64_t now_ms, int64_t keep_ms);
-  void report(const Pruned& pruned);
+  Status pass(const Retention& retention);
+  void note_own_damage(const std::string& problem);
 
   const std::unique_ptr<Bucket> bucket_;
   LiveHistory& live_;
   Health& health_;
-  const Schedule& schedule_;
+  Schedule& schedule_;
+  int64_t scrubbed_ms_ = 0;  // The pieces whose turn came up to this Unix time are verified.
   mutable Mutex mutex_;
   std::string own_damage_ GUARDED_BY(mutex_);
   Worker thread_;

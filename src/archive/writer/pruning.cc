@@ -2,18 +2,21 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "archive/catalog.h"
 #include "archive/format/manifest_text.h"
+#include "archive/format/times.h"
 #include "base/assert.h"
+#include "base/log.h"
 #include "config/durations.h"
 
 namespace cobnut::archive {
 namespace {
 
-// Collects what one pass deletes and what it must keep, before anything is deleted.
-struct PrunePlan {
+// One pass deletes bases first, and collects the pieces that the other bases need.
+struct PruningPass {
   // Returns whether the whole history can go. If it has neither a base nor a successor, it stays
   // for at least a day, since its master may still be sending the first base.
   bool has_expired(const ListedHistory& history) const {
@@ -34,12 +37,18 @@ struct PrunePlan {
     needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
   }
 
-  // Another master's history stays for the longer of its archive-keep and ours. Ours alone counts
-  // for our own history, and for its ancestors that have ended and have a successor.
+  // A history stays for the longest archive-keep of this server, its writer and its descendants'
+  // writers (L11). Only an operator's order lets ours alone count for our ancestors.
   int64_t keep_ms_of(const ListedHistory& history) const {
-    const bool is_over = history.end_reason != EndReason::kOpen && catalog.successor_of(history) &&
-                         catalog.find(own)->descends_from(history);
-    return history.name == own || is_over ? keep_ms : std::max(keep_ms, history.keep_ms);
+    if (history.name == own) return keep_ms;
+    const bool is_ordered = retention.is_forced && catalog.successor_of(history) != nullptr &&
+                            catalog.find(own)->descends_from(history);
+    int64_t longest_ms = std::max(keep_ms, is_ordered ? 0 : history.keep_ms);
+    for (const auto& [name, other] : catalog.histories) {
+      if (name != own && other.descends_from(history) && catalog.successor_of(other) == nullptr)
+        longest_ms = std::max(longest_ms, other.keep_ms);
+    }
+    return longest_ms;
   }
 
   const BaseId& oldest_base_to_keep(const ListedHistory& history) const {
@@ -47,35 +56,41 @@ struct PrunePlan {
     return base != nullptr && history.is_readable ? *base : *history.bases.begin();
   }
 
-  // Notes which manifests of this history go, and which pieces it still needs.
-  Status add(const ListedHistory& history) {
+  // Deletes the bases and manifests of this history that have expired, and notes which pieces it
+  // still needs. A base that the bucket will not delete stays whole, with all that follows it.
+  Status trim(const ListedHistory& history) {
     ASSERT(is_history_name(history.name));  // Foreign objects are never deleted (L7).
-    if (history.name != own && has_expired(history)) {
-      drop_history(history);
+    const bool goes = history.name != own && has_expired(history);
+    auto first_kept = history.bases.end();
+    if (!goes && !history.bases.empty()) {
+      first_kept = history.bases.find(oldest_base_to_keep(history));
+      ASSERT(first_kept != history.bases.end());  // Only an expired history loses all bases (L6).
+    }
+    auto base = history.bases.begin();
+    while (base != first_kept && remove(base->name())) deleted_bases.push_back(*base++);
+    if (base != history.bases.begin()) log_loss(history, base);
+    if (goes && base == history.bases.end()) {
+      for (const uint64_t number : history.versions) remove(VersionId{history.name, number}.name());
       return Ok{};
     }
-    const auto first_kept = history.bases.empty()
-                                ? history.bases.end()
-                                : history.bases.find(oldest_base_to_keep(history));
-    // Only a history that has expired loses its newest base (L6).
-    ASSERT(history.bases.empty() || first_kept != history.bases.end());
-    for (auto id = history.bases.begin(); id != first_kept; ++id) manifests.push_back(id->name());
     drop_old_versions(history);
-    return keep_pieces(history, first_kept);
+    return keep_pieces(history, base);
   }
 
-  void drop_history(const ListedHistory& history) {
-    for (const BaseId& id : history.bases) manifests.push_back(id.name());
-    for (const uint64_t number : history.versions)
-      manifests.push_back(VersionId{history.name, number}.name());
+  static void log_loss(const ListedHistory& history, std::set<BaseId>::const_iterator oldest) {
+    const int64_t before_ms =
+        oldest != history.bases.end() ? oldest->time_ms : history.until_ms + 1;
+    log::info("archive", "the points of the history %s before %s have expired, and are deleted",
+              history.name.c_str(), utc_text(before_ms).c_str());
   }
 
-  // All versions stay while the newest cannot be read.
+  // All versions stay while the newest cannot be read. A bucket with a retention lock refuses to
+  // delete young ones, and a later pass gets them.
   void drop_old_versions(const ListedHistory& history) {
     if (!history.problem.empty()) return;
     for (const uint64_t number : history.versions) {
       const bool is_old = *history.versions.rbegin() - number >= History::kVersionsKept;
-      if (is_old) manifests.push_back(VersionId{history.name, number}.name());
+      if (!is_old || !bucket.remove(VersionId{history.name, number}.name()).ok()) return;
     }
   }
 
@@ -105,27 +120,41 @@ struct PrunePlan {
     });
   }
 
-  // Manifests go first, so that no listed span ever lacks a piece.
-  Status remove_the_rest(const PieceSet& listed) {
-    for (const std::string& name : manifests) {
-      RETURN_IF_ERROR(bucket.remove(name));
-    }
+  // The bases have gone before, so no listed span ever lacks a piece. Returns the pieces that stay.
+  PieceSet remove_pieces(const PieceSet& listed) {
+    PieceSet kept;
     for (const auto& [first, end] : listed.ranges()) {
       ASSERT(is_history_name(first.series.history));  // Foreign objects are never deleted (L7).
       for (PieceId id = first; id.number < end; id.number++) {
-        if (needed.contains(id)) continue;
-        RETURN_IF_ERROR(bucket.remove(id.name()));
+        if (needed.contains(id)) {
+          kept.add(PieceRun{id, 1});
+        } else {
+          remove(id.name());
+        }
       }
     }
-    return Ok{};
+    return kept;
+  }
+
+  // One refusal stops no other deletion. Many in a row mean that the bucket is away.
+  bool remove(const std::string& name) {
+    constexpr int kRefusalsInARowMax = 10;
+    if (refusals_in_a_row == kRefusalsInARowMax) return false;
+    const Status removed = bucket.remove(name);
+    refusals_in_a_row = removed.ok() ? 0 : refusals_in_a_row + 1;
+    if (!removed.ok() && refusal.empty()) refusal = removed.error();
+    return removed.ok();
   }
 
   Bucket& bucket;
   const Catalog& catalog;
   const std::string& own;
-  int64_t now_ms, keep_ms;
-  std::vector<std::string> manifests = {};  // These bases and manifests are deleted, in this order.
+  const Retention& retention;
+  int64_t now_ms = retention.now_ms, keep_ms = retention.keep_ms;
   PieceSet needed = {};
+  std::vector<BaseId> deleted_bases = {};
+  std::string refusal = {};  // This is the first error of a deletion.
+  int refusals_in_a_row = 0;
 };
 
 // Checks that the bucket has all objects of the history's newest point. A lifecycle rule or an
@@ -141,7 +170,8 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
   Result<Base> base = *object ? decode_base(name, **object) : missing(name);
   if (!base.ok()) return Pruned{base.error()};
   const std::optional<PieceId> lost = pieces.first_missing(*base, *history);
-  return Pruned{lost ? missing(lost->name()).message : ""};
+  return Pruned{.own_damage = lost ? missing(lost->name()).message : "",
+                .of_newest_point = pieces_from(*base, *history)};
 }
 
 // Returns the server of the newest history that began after the last change of `own`, and is none
@@ -157,22 +187,25 @@ std::string find_other_master(const Catalog& catalog, const ListedHistory& own) 
 
 }  // namespace
 
-Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int64_t keep_ms) {
+Result<Pruned> prune(Bucket& bucket, const std::string& own, const Retention& retention) {
   Result<Catalog> catalog = Catalog::read(bucket);
   RETURN_IF_ERROR(catalog);
   Result<ListedPieces> pieces = ListedPieces::read(bucket);
   RETURN_IF_ERROR(pieces);
-  Result<Pruned> checked = check_newest_point(bucket, catalog->find(own), *pieces);
-  RETURN_IF_ERROR(checked);
-  if (!checked->own_damage.empty()) return checked;
+  Result<Pruned> pruned = check_newest_point(bucket, catalog->find(own), *pieces);
+  if (!pruned.ok() || !pruned->own_damage.empty()) return pruned;
 
-  PrunePlan plan{bucket, *catalog, own, now_ms, keep_ms};
-  RETURN_IF_ERROR(plan.add_newcomers());
+  PruningPass pass{bucket, *catalog, own, retention};
+  RETURN_IF_ERROR(pass.add_newcomers());
   for (const auto& [name, history] : catalog->histories) {
-    RETURN_IF_ERROR(plan.add(history));
+    RETURN_IF_ERROR(pass.trim(history));
   }
-  RETURN_IF_ERROR(plan.remove_the_rest(pieces->all));
-  return Pruned{.other_master = find_other_master(*catalog, *catalog->find(own))};
+  pruned->kept = pass.remove_pieces(pieces->all);
+  pruned->refusal = pass.refusal;
+  pruned->other_master = find_other_master(*catalog, *catalog->find(own));
+  for (const BaseId& id : pass.deleted_bases) catalog->histories[id.history].bases.erase(id);
+  pruned->catalog = std::move(*catalog);
+  return pruned;
 }
 
 }  // namespace cobnut::archive

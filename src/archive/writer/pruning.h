@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "archive/bucket.h"
+#include "archive/catalog.h"
 
 namespace cobnut::archive {
 
@@ -15,10 +15,19 @@ struct Pruned {
   std::string own_damage;
   // If another server has begun a history after the caller's last change, this names that server. A
   // restore might take its history for the successor of the caller's (L5).
-  std::string other_master;
+  std::string other_master = {};
+  std::string refusal = {};  // It says why the bucket has not deleted something, or it is empty.
+  Catalog catalog = {};      // It lacks the bases that the pass has deleted.
+  PieceSet kept = {};
+  PieceSet of_newest_point = {};  // The newest point of the caller's history needs these pieces.
+};
+
+struct Retention {
+  int64_t now_ms = 0, keep_ms = 0;
+  bool is_forced = false;  // An operator has ordered `keep_ms` for the caller's ancestors too.
 };
 
 // `own` names the caller's history, which is never deleted. REQUIRES: it has had a complete base.
-Result<Pruned> prune(Bucket& bucket, const std::string& own, int64_t now_ms, int64_t keep_ms);
+Result<Pruned> prune(Bucket& bucket, const std::string& own, const Retention& retention);
 
 }  // namespace cobnut::archive

@@ -16,7 +16,7 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
   const PieceId old = archive.add_base(first, 200);
   const auto has = [&](const auto& id) { return archive.objects.contains(id.name()); };
   const auto prune_at = [&](const History& own, int64_t now_ms, int64_t keep_ms = 1000) {
-    CHECK(prune(archive, own.name, now_ms, keep_ms)->own_damage.empty());
+    CHECK(prune(archive, own.name, {now_ms, keep_ms})->own_damage.empty());
     CHECK(!list_archive(archive)->has_problems);
   };
 
@@ -31,7 +31,7 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     archive.add_base(second, 450, old);
     for (;;) {
       archive.removals_left = 1;
-      if (prune(archive, second.name, 9000, 1000).ok()) break;
+      if (prune(archive, second.name, {9000, 1000})->refusal.empty()) break;
       CHECK(!list_archive(archive)->has_problems);
     }
     CHECK(!has(VersionId{first.name, 1}));
@@ -54,8 +54,34 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     archive.publish(copy);
     prune_at(copy, 1100, 1);
     CHECK(has(BaseId{first.name, 1, 100}));
-    CHECK(prune(archive, first.name, 1100, 1000)->other_master == "drill:6379");
-    CHECK(prune(archive, copy.name, 1100, 1000)->other_master.empty());
+    CHECK(prune(archive, first.name, {1100, 1000})->other_master == "drill:6379");
+    CHECK(prune(archive, copy.name, {1100, 1000})->other_master.empty());
+  }
+  SUBCASE("a shorter archive-keep reaches the ancestors only by an order") {
+    first.end_reason = EndReason::kStopped;
+    archive.publish(first);
+    const History second = archive.add_history(400, 500, &first);
+    prune_at(second, 1100, 1);
+    CHECK(has(BaseId{first.name, 1, 100}));
+    CHECK(prune(archive, second.name, {1100, 1, true}).ok());
+    CHECK(!has(VersionId{first.name, 1}));
+  }
+  SUBCASE("an ancestor stays as long as another line that continues it asks") {
+    History production = archive.add_history(400, 500, &first);
+    production.keep_ms = 9000;
+    archive.publish(production);
+    const History copy = archive.add_history(410, 500, &first);
+    CHECK(prune(archive, copy.name, {5000, 1, true}).ok());
+    CHECK(has(BaseId{first.name, 1, 100}));
+  }
+  SUBCASE("a refused deletion stops no other, and its base stays whole") {
+    History other = archive.add_history(400, 500);
+    archive.add_base(other, 450);
+    archive.refused = {BaseId{first.name, 1, 100}.name()};
+    archive.reads_refused = false;
+    CHECK(!prune(archive, first.name, {9000, 1000})->refusal.empty());
+    CHECK(!has(BaseId{other.name, 1, 400}));
+    CHECK(!list_archive(archive)->has_problems);
   }
   SUBCASE("a history that begins during the pass keeps its pieces") {
     std::optional<History> late;
@@ -68,7 +94,8 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
   SUBCASE("nothing goes if the newest point is damaged") {
     archive.objects.erase(old.name());
     archive.removals_left = 0;
-    CHECK(prune(archive, first.name, 9000, 1000)->own_damage.find(old.name()) != std::string::npos);
+    CHECK(prune(archive, first.name, {9000, 1000})->own_damage.find(old.name()) !=
+          std::string::npos);
   }
 }
 

@@ -18,6 +18,7 @@
 #include "command_api/changes/effects.h"
 #include "commands/cluster/bus_faults.h"
 #include "commands/families.h"
+#include "commands/search/index_export.h"
 #include "commands/values.h"
 #include "executor/tier/loading.h"
 #include "executor/tier/read_ahead.h"
@@ -441,6 +442,8 @@ void debug_help(Context& cx, Args) {
       "    Messages of this type from other nodes are not read; -1: none; -2: all.",
       "ERROR <text>",
       "    Replies this error.",
+      "INDEX-COMMANDS",
+      "    The commands that would create each search index again.",
       "LOADAOF",
       "    Drops all keys, and reads them from the data log.",
       "LOG <text>",
@@ -505,6 +508,7 @@ constexpr Subcommand kSubcommands[] = {
     {"drop-cluster-packet-filter", 3, 3, debug_drop_cluster_packets, Needs::kNothing},
     {"error", 3, 3, debug_error, Needs::kNothing},
     {"help", 2, 2, debug_help, Needs::kNothing},
+    {"index-commands", 2, 2, debug_index_commands, Needs::kShards},
     {"loadaof", 2, 2, debug_loadaof, Needs::kShards},
     {"log", 3, 3, debug_log, Needs::kNothing},
     {"log-compact", 2, 2, debug_log_compact, Needs::kShards},

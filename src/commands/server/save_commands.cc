@@ -1,6 +1,6 @@
 // Saving all keys to dump.rdb: SAVE, BGSAVE, LASTSAVE. persist/snapshot/dump_saver.h says how.
 // BGREWRITEAOF does the same for the AOF (persist/aof/compactor/compactor.h), and BACKUP
-// copies that.
+// copies that. ARCHIVE gives orders to the archive (archive/README.md).
 #include <algorithm>
 #include <string>
 
@@ -10,6 +10,7 @@
 #include "command_api/arguments.h"
 #include "commands/families.h"
 #include "executor/deferred/deferred_reply.h"
+#include "server_state/archive.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -76,7 +77,68 @@ void cmd_backup(Context& cx, Args args) {
 
 void cmd_lastsave(Context& cx, Args) { cx.reply.integer(cx.server.saving.last_save_s.load()); }
 
+void reply_archive_order(Context& cx, const Status& done) {
+  done.ok() ? cx.reply.ok() : cx.reply.error("ERR " + done.error());
+}
+
+void cmd_archive_as(Context& cx, Args args) {
+  const bool is_successor = equal_ignore_case(args[2], "successor");
+  if (!is_successor && !equal_ignore_case(args[2], "copy")) return cx.reply.error(err::kSyntax);
+  if (cx.server.archive == nullptr || cx.server.replication.is_replica.load())
+    return cx.reply.error(err::kArchiveNeedsMaster);
+  reply_archive_order(cx, cx.server.archive->decide(is_successor, cx.keys.effects()));
+}
+
+void cmd_archive_prune(Context& cx, Args) {
+  if (cx.server.archive == nullptr) return cx.reply.error(err::kArchiveNeedsMaster);
+  reply_archive_order(cx, cx.server.archive->prune_now());
+}
+
+void cmd_archive_help(Context& cx, Args) {
+  static constexpr Bytes kLines[] = {
+      "AS <COPY|SUCCESSOR>",
+      "    Whether this server only looks at data of another one, or replaces that one. Only a",
+      "    successor writes to the other's archive and stores.",
+      "PRUNE",
+      "    Deletes all points that are older than archive-keep now, without the usual delay.",
+  };
+  reply_help(cx, kLines);
+}
+
+constexpr CommandSpec kArchiveSubcommands[] = {
+    {.name = "archive|as",
+     .run = cmd_archive_as,
+     .arity = 3,
+     .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti,
+     .route = Route::kAll,
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Makes this server a copy of the archive's owner, or its successor.",
+     .syntax = "role{COPY | SUCCESSOR}",
+     .tips = "request_policy:all_shards response_policy:all_succeeded"},
+    {.name = "archive|help",
+     .run = cmd_archive_help,
+     .arity = 2,
+     .flags = kLoading | kStale,
+     .since = "7.2.0",
+     .complexity = "O(1)",
+     .summary = "Explains the subcommands of ARCHIVE."},
+    {.name = "archive|prune",
+     .run = cmd_archive_prune,
+     .arity = 2,
+     .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti | kSolo,
+     .since = "7.2.0",
+     .complexity = "O(1). The objects are deleted in the background",
+     .summary = "Applies a shorter archive-keep at once.",
+     .tips = "request_policy:all_shards response_policy:all_succeeded"},
+};
+
 constexpr CommandSpec kSaveRows[] = {
+    {.name = "archive",
+     .arity = -2,
+     .since = "7.2.0",
+     .summary = "A container for commands about the archive.",
+     .subcommands = kArchiveSubcommands},
     {.name = "backup",
      .run = cmd_backup,
      .arity = 2,

@@ -518,8 +518,7 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kMemory | in::kPersistence)) gather_saving(server.saving, stats);
   if (shown(in::kMemory | in::kPersistence)) gather_log(server.aof, stats);
   if (shown(in::kPersistence) && stats.log_on) gather_logged_keys(server, stats);
-  if (shown(in::kPersistence) && server.archive != nullptr)
-    stats.archive = server.archive->stats().value_or(ArchiveStats());
+  if (shown(in::kPersistence) && server.archive != nullptr) stats.archive = server.archive->stats();
   if (shown(in::kServer | in::kMemory | in::kStats | in::kReplication))
     gather_replication(server, stats);
   if (shown(in::kReplication | in::kCluster | in::kFailover)) gather_group(server, stats);

@@ -11,6 +11,7 @@
 #include "command_api/changes/effects.h"
 #include "executor/stores/new_rows.h"
 #include "rdb/format.h"
+#include "server_state/archive.h"
 #include "server_state/stores.h"
 #include "store_protocol/store_protocol.h"
 
@@ -100,6 +101,8 @@ bool WriteChecks::is_late_while(Store& store, int64_t now_ms, Condition conditio
 
 std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t now_ms) {
   DEBUG_ASSERT(store.writes() && access.writes());
+  if (store_rights_of(attempt_.server.archive) == StoreRights::kNone)
+    return std::string("STORE ") + kCopyWritesNoStore;
   // EXEC gets these errors from the command itself, as it does WRONGTYPE.
   const bool is_own = &access.spec == attempt_.request.spec;
   std::string error =

@@ -1,10 +1,12 @@
 // The views that consist of the server's own plots and tables. main.js says what a view is.
 
+import {showArchive} from "./archive.js";
 import {showCurves} from "./curves.js";
 import {link, panel} from "./dom.js";
 import {showMapSummary} from "./maps.js";
 import {Plot} from "./plot.js";
 import * as painters from "./plots.js";
+import {ask} from "./samples.js";
 import {showClients, showSlowCommands} from "./tables.js";
 import {showTier} from "./tier.js";
 
@@ -69,10 +71,16 @@ export class DiskView extends PlotsView {
   constructor(root) {
     super(root, ["aof"]);
     this.tier = root.appendChild(panel("Tier", "tier"));
+    this.archive = root.appendChild(panel("Archive", "wide archive"));
+  }
+
+  async refresh() {
+    this.points = await ask("archive.json");
   }
 
   show(params, now, recent) {
     showTier(this.tier, now, recent);
+    showArchive(this.archive, this.points, now.time);
   }
 }
 

@@ -150,6 +150,13 @@ MaybeCause risk_in_archive(const Symptoms& now) {
   if (archive.state == ArchiveState::kFailing) {
     return Cause{"The archive is failing.", "The error is: " + printable(archive.error) + "."};
   }
+  if (archive.restored_as == "copy") {
+    return Cause{"This server is a restored copy, and writes to no store.",
+                 "If it replaces the original, send ARCHIVE AS SUCCESSOR."};
+  }
+  if (!archive.error.empty())
+    return Cause{"This server archives nothing.",
+                 "The cause is: " + printable(archive.error) + "."};
   if (archive.age_s <= archive.interval_s + kArchiveSlackSeconds) return std::nullopt;
   return Cause{"The archive is behind.",
                "Unless a large base is being sent, check the bucket and the network to it."};
@@ -262,6 +269,7 @@ MaybeCause cause_in_stores(const Symptoms& now) {
   for (const MapStats& map : now.stats.maps) {
     if (!map.store) continue;
     const std::string name = name_in_finding(map.name);
+    if (map.store->is_fenced && now.stats.archive.restored_as == "copy") continue;
     if (map.store->is_fenced) {
       return Cause{"Another server has fenced the store of the map " + name + ".",
                    "It gets no writes from here. See MAP.STORE."};
@@ -337,6 +345,7 @@ MaybeCause gravest_risk(const Symptoms& now) {
 
 std::string archive_age_in_words(const ArchiveStats& archive) {
   if (archive.state == ArchiveState::kStarting) return "The archive is getting a new base.";
+  if (archive.state == ArchiveState::kWaiting || archive.state == ArchiveState::kCopy) return "";
   if (archive.age_s == 0)
     return archive.state == ArchiveState::kOk ? "The archive has every change." : "";
   return "The newest restorable point is " + count_in_words(archive.age_s, "second", "seconds") +

@@ -119,11 +119,12 @@ Result<Credentials> checked_credentials(Credentials credentials) {
   return credentials;
 }
 
-Result<Credentials> parse_credentials_file(Bytes text, Bytes profile) {
+Result<Profile> parse_credentials_file(Bytes text, Bytes profile) {
   constexpr Bytes kByteOrderMark = "\xef\xbb\xbf";
   if (text.find('\0') != Bytes::npos) return Error{"the file must be saved as UTF-8"};
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  Credentials credentials;
+  Profile found;
+  Credentials& credentials = found.keys;
   Bytes section = "default";
   while (!text.empty()) {
     const size_t size = std::min(text.find_first_of("\r\n"), text.size() - 1) + 1;
@@ -137,11 +138,20 @@ Result<Credentials> parse_credentials_file(Bytes text, Bytes profile) {
     if (name == "aws_access_key_id") credentials.key_id = value;
     if (name == "aws_secret_access_key") credentials.secret = value;
     if (name == "aws_session_token") credentials.token = value;
+    if (name == "role_arn") found.role_arn = value;
+    if (name == "source_profile") found.source_profile = value;
+    if (name == "web_identity_token_file") found.token_file = value;
+    if (name == "external_id") found.external_id = value;
   }
+  if (!found.role_arn.empty() && found.source_profile.empty() && found.token_file.empty())
+    return Error{"the role of the profile [" + printable(profile) +
+                 "] needs source_profile or web_identity_token_file"};
+  if (!found.role_arn.empty() && found.source_profile != profile) return found;
   if (credentials.key_id.empty() || credentials.secret.empty())
     return Error{"the profile [" + printable(profile) +
                  "] needs aws_access_key_id and aws_secret_access_key"};
-  return checked_credentials(std::move(credentials));
+  RETURN_IF_ERROR(checked_credentials(credentials));
+  return found;
 }
 
 Result<Credentials> parse_credentials_xml(Bytes xml) {

@@ -40,7 +40,12 @@ struct Credentials {
   bool operator==(const Credentials&) const = default;
 };
 Result<Credentials> checked_credentials(Credentials credentials);
-Result<Credentials> parse_credentials_file(Bytes text, Bytes profile);
+// A profile has keys, or else a role. It assumes that role with a token or with another profile.
+struct Profile {
+  Credentials keys;
+  std::string role_arn, source_profile, token_file, external_id;
+};
+Result<Profile> parse_credentials_file(Bytes text, Bytes profile);
 Result<Credentials> parse_credentials_xml(Bytes xml);    // from STS
 Result<Credentials> parse_credentials_json(Bytes json);  // for a container or an instance
 

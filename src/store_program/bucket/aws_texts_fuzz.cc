@@ -32,7 +32,7 @@ constexpr Bytes kIniFile =
 
 void check_samples() {
   ASSERT(parse_credentials_json(kJsonReply)->expires_ms.value_or(0) == 1000);
-  ASSERT(parse_credentials_file(kIniFile, "default")->secret == "b");
+  ASSERT(parse_credentials_file(kIniFile, "default")->keys.secret == "b");
   if (!kReadsXml) return;
   ASSERT(parse_listing(kListing)->objects.at(0).key == "a&\xc3\xa9<");
   ASSERT(parse_service_error(kRefusal).region == "eu-west-1");
@@ -51,7 +51,8 @@ void check_any(Bytes text) {
   ASSERT(fits_header(error.code + error.region));
   check_credentials(parse_credentials_xml(text));
   check_credentials(parse_credentials_json(text));
-  check_credentials(parse_credentials_file(text, "default"));
+  Result<Profile> profile = parse_credentials_file(text, "default");
+  if (profile && profile->role_arn.empty()) check_credentials(profile->keys);
 }
 
 void check_key(Bytes key, size_t cut) {

@@ -18,7 +18,9 @@ constexpr Bytes kS3Scheme = "s3://";
 // The options archive-url, archive-endpoint and so on.
 struct BucketSettings {
   std::string url, endpoint, region, addressing, credentials_file, ca_file;
+  std::string encryption, kms_key;
   bool uses_instance_role = false;
+  int64_t patience_ms = 0;  // A request whose failure may pass is repeated for so long.
 };
 
 // A backend calls this during long work, so that the parent does not take it for hung.

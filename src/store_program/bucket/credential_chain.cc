@@ -2,7 +2,10 @@
 
 #include "store_program/bucket/credential_chain.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 
 #include "base/clock.h"
@@ -38,27 +41,69 @@ Result<std::string> fetch_text(WebClient& web, const WebRequest& request) {
   return std::string(without_space_around(response->body));
 }
 
-Result<Credentials> file_credentials(const std::string& path) {
+Result<Profile> read_profile(const std::string& path, const std::string& name) {
   std::string text;
   if (const int error = read_whole_file(path, kSecretFileBytesMax, text))
     return Error{strerror(error)};
-  return parse_credentials_file(text, variable_or({"AWS_PROFILE"}, "default"));
+  return parse_credentials_file(text, name);
+}
+
+// `more` has the further fields of the form. With `signer`, the request is signed.
+Result<Credentials> ask_sts(WebClient& web, const std::string& region, const std::string& action,
+                            const std::string& role, const std::string& more,
+                            const Credentials* signer = nullptr) {
+  const std::string form =
+      "Action=" + action + "&Version=2011-06-15&RoleArn=" + percent_encoded(role) +
+      "&RoleSessionName=" + percent_encoded(variable_or({"AWS_ROLE_SESSION_NAME"}, "cobnut")) +
+      more;
+  std::string url =
+      variable_or({"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}, amazon_endpoint("sts", region));
+  if (url.find('/', url.find("//") + 2) == std::string::npos) url += '/';
+  if (url.find('?') != std::string::npos) return Error{"the endpoint of STS may have no query"};
+  Result<std::string> xml =
+      fetch_text(web, {.method = "POST",
+                       .url = url,
+                       .headers = {{"content-type", "application/x-www-form-urlencoded"}},
+                       .body = form,
+                       .credentials = signer,
+                       .scope = {region, "sts"}});
+  return xml ? parse_credentials_xml(*xml) : Error{xml.error()};
 }
 
 Result<Credentials> web_identity_credentials(WebClient& web, const std::string& token_file,
-                                             const std::string& region) {
+                                             const std::string& role, const std::string& region) {
   Result<std::string> token = read_token(token_file);
   RETURN_IF_ERROR(token);
-  const std::string role = variable_or({"AWS_ROLE_ARN"});
   if (role.empty()) return Error{"AWS_ROLE_ARN is not set"};
-  const std::string form =
-      "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=" + percent_encoded(role) +
-      "&RoleSessionName=" + percent_encoded(variable_or({"AWS_ROLE_SESSION_NAME"}, "cobnut")) +
-      "&WebIdentityToken=" + percent_encoded(*token);
-  const std::string url =
-      variable_or({"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}, amazon_endpoint("sts", region));
-  Result<std::string> xml = fetch_text(web, {.method = "POST", .url = url, .body = form});
-  return xml ? parse_credentials_xml(*xml) : Error{xml.error()};
+  return ask_sts(web, region, "AssumeRoleWithWebIdentity", role,
+                 "&WebIdentityToken=" + percent_encoded(*token));
+}
+
+Result<Credentials> role_credentials(WebClient& web, const std::string& path,
+                                     const Profile& profile, const std::string& region) {
+  if (!profile.token_file.empty())
+    return web_identity_credentials(web, profile.token_file, profile.role_arn, region);
+  Result<Profile> source = read_profile(path, profile.source_profile);
+  RETURN_IF_ERROR(source);
+  if (!checked_credentials(source->keys)) return Error{"the source_profile must have keys"};
+  const std::string more =
+      profile.external_id.empty() ? "" : "&ExternalId=" + percent_encoded(profile.external_id);
+  return ask_sts(web, region, "AssumeRole", profile.role_arn, more, &source->keys);
+}
+
+// As in AWS's clients, plain HTTP may only lead to this machine, or to the agents of ECS and EKS.
+bool is_safe_container_url(Bytes url) {
+  constexpr Bytes kPlain = "http://";
+  if (!url.starts_with(kPlain)) return true;
+  Bytes host = url.substr(kPlain.size());
+  host = host.substr(0, host.find('/'));
+  if (!is_word_with(host, ".:[]")) return false;
+  host = host.substr(0, host.starts_with('[') ? host.find(']') + 1 : host.find(':'));
+  const bool is_loopback =
+      host.starts_with("127.") && host.find_first_not_of("0123456789.") == Bytes::npos;
+  constexpr Bytes kHosts[] = {"localhost", "[::1]", "169.254.170.2", "169.254.170.23",
+                              "[fd00:ec2::23]"};
+  return is_loopback || std::ranges::count(kHosts, host) > 0;
 }
 
 std::string container_url() {
@@ -68,6 +113,7 @@ std::string container_url() {
 }
 
 Result<Credentials> container_credentials(WebClient& web, const std::string& url) {
+  if (!is_safe_container_url(url)) return Error{"its URL needs https://, or a loopback address"};
   const std::string file = variable_or({"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"});
   Result<std::string> token =
       file.empty() ? variable_or({"AWS_CONTAINER_AUTHORIZATION_TOKEN"}) : read_token(file);
@@ -104,18 +150,28 @@ Result<Credentials> instance_credentials(WebClient& web) {
 }  // namespace
 
 Result<Credentials> CredentialChain::current() {
-  if (const std::string& file = settings_.credentials_file; !file.empty())
-    return from_source(file, file_credentials(file));
+  if (!settings_.credentials_file.empty()) return from_file(settings_.credentials_file);
   const Credentials given{variable_or({"AWS_ACCESS_KEY_ID"}),
                           variable_or({"AWS_SECRET_ACCESS_KEY"}),
                           variable_or({"AWS_SESSION_TOKEN"})};
   if (!given.key_id.empty() || !given.secret.empty())
     return from_source("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", checked_credentials(given));
-  if (const std::string file = variable_or({"AWS_SHARED_CREDENTIALS_FILE"}); !file.empty())
-    return from_source(file, file_credentials(file));
+  const std::string shared = variable_or({"AWS_SHARED_CREDENTIALS_FILE"});
+  if (access(shared.c_str(), F_OK) == 0 || errno != ENOENT) return from_file(shared);
+  return temporary([this] { return fetch_temporary(); });
+}
 
+Result<Credentials> CredentialChain::from_file(const std::string& path) {
+  Result<Profile> profile = read_profile(path, variable_or({"AWS_PROFILE"}, "default"));
+  if (!profile) return from_source(path, Error{profile.error()});
+  if (profile->role_arn.empty()) return profile->keys;
+  return temporary(
+      [&] { return from_source(path, role_credentials(web_, path, *profile, region_)); });
+}
+
+Result<Credentials> CredentialChain::temporary(const std::function<Result<Credentials>()>& fetch) {
   if (temporary_ && wall_clock_ms() < renewal_ms_) return *temporary_;
-  Result<Credentials> fetched = fetch_temporary();
+  Result<Credentials> fetched = fetch();
   const int64_t now_ms = wall_clock_ms();
   if (fetched) temporary_ = *fetched;
   if (!fetched && (!temporary_ || temporary_->expires_ms.value_or(0) <= now_ms)) return fetched;
@@ -126,7 +182,8 @@ Result<Credentials> CredentialChain::current() {
 
 Result<Credentials> CredentialChain::fetch_temporary() {
   if (const std::string file = variable_or({"AWS_WEB_IDENTITY_TOKEN_FILE"}); !file.empty())
-    return from_source("the web identity", web_identity_credentials(web_, file, region_));
+    return from_source("the web identity", web_identity_credentials(
+                                               web_, file, variable_or({"AWS_ROLE_ARN"}), region_));
   if (const std::string url = container_url(); !url.empty())
     return from_source("the container's endpoint", container_credentials(web_, url));
   if (settings_.uses_instance_role)

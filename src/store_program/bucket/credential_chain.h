@@ -1,8 +1,9 @@
 // Finds the credentials for S3, and renews temporary ones. The first source that is configured
-// counts, even if it fails. Only a build with S3 has it. One thread.
+// counts, even if it fails. A shared file that does not exist is not configured. Only a build with S3 has it. One thread.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +23,8 @@ class CredentialChain {
   void renew_early() { renewal_ms_ = 0; }
 
  private:
+  Result<Credentials> from_file(const std::string& path);
+  Result<Credentials> temporary(const std::function<Result<Credentials>()>& fetch);
   Result<Credentials> fetch_temporary();
 
   const BucketSettings settings_;

@@ -10,6 +10,8 @@ namespace {
 
 Bytes without_last_slashes(Bytes text) { return text.substr(0, text.find_last_not_of('/') + 1); }
 
+Bytes origin_of(Bytes url) { return url.substr(0, url.find('/', url.find("//") + 2)); }
+
 Result<std::string> url_of_bucket(const BucketSettings& settings, const std::string& name,
                                   const std::string& region) {
   const std::string amazon = amazon_endpoint("s3", region);
@@ -43,9 +45,25 @@ Result<S3Location> locate_bucket(const BucketSettings& settings) {
   return S3Location{*url, (path + "/").substr(name.size() + 1), region};
 }
 
+std::optional<std::string> redirected_url(Bytes url, Bytes location) {
+  const Bytes from = origin_of(url), to = origin_of(location);
+  const auto is_amazon = [](Bytes origin) {
+    return origin.starts_with("https://") && is_word_with(origin.substr(8), "-.") &&
+           (origin.ends_with(".amazonaws.com") || origin.ends_with(".amazonaws.com.cn"));
+  };
+  if (to != from && !(is_amazon(from) && is_amazon(to))) return std::nullopt;
+  return std::string(to).append(url.substr(from.size()));
+}
+
 std::string amazon_endpoint(const std::string& service, const std::string& region) {
-  return "https://" + service + "." + region +
-         (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+  const auto is_set = [](const char* name) { return to_lower(variable_or({name})) == "true"; };
+  const bool is_dual = is_set("AWS_USE_DUALSTACK_ENDPOINT"), is_china = region.starts_with("cn-");
+  const std::string host =
+      "https://" + service + (is_set("AWS_USE_FIPS_ENDPOINT") ? "-fips." : ".");
+  if (is_dual && service != "s3")
+    return host + region + (is_china ? ".api.amazonwebservices.com.cn" : ".api.aws");
+  return host + (is_dual ? "dualstack." : "") + region +
+         (is_china ? ".amazonaws.com.cn" : ".amazonaws.com");
 }
 
 // The value of a Kubernetes Secret often ends with a line break.

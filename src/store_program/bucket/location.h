@@ -2,6 +2,7 @@
 #pragma once
 
 #include <initializer_list>
+#include <optional>
 #include <string>
 
 #include "base/result.h"
@@ -19,6 +20,12 @@ struct S3Location {
 // REQUIRES: settings.url begins with kS3Scheme
 Result<S3Location> locate_bucket(const BucketSettings& settings);
 
+// Amazon redirects the requests for a new bucket to another of its hosts. Returns `url` with the
+// host of `location`, or nothing if that host belongs to another service. A request carries a
+// token, so it goes nowhere else.
+std::optional<std::string> redirected_url(Bytes url, Bytes location);
+
+// It heeds AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT.
 std::string amazon_endpoint(const std::string& service, const std::string& region);
 
 // The first of these environment variables that is not empty, or else `fallback`.

@@ -70,25 +70,44 @@ std::string advice_for(const WebResponse& response, const std::string& own_regio
     return "check archive-region, which is " + own_region;
   if (code == "NoSuchBucket") return "the bucket does not exist";
   if (code == "SignatureDoesNotMatch") return "check the secret access key";
+  if (code == "InvalidObjectState") return "a lifecycle rule has moved the object offline";
+  if (code.starts_with("Retention") || code.starts_with("ObjectLock"))
+    return "the bucket's retention lock still protects the object";
+  if (code.find("Quota") != Bytes::npos) return "the bucket's quota is used up";
   if (refuses_credentials(response)) return "check the credentials and their permissions";
   if (response.status / 100 == 3)
-    return "redirects are not followed; check archive-endpoint and archive-region";
+    return "redirects are not followed to another service; check archive-endpoint and "
+           "archive-region";
   return code.empty() && response.status == 404 ? kNotFromS3 : "";
+}
+
+WebHeaders encryption_headers(const BucketSettings& settings) {
+  constexpr char kHeader[] = "x-amz-server-side-encryption";
+  WebHeaders headers;
+  if (settings.encryption == "aes256") headers[kHeader] = "AES256";
+  if (settings.encryption == "kms") headers[kHeader] = "aws:kms";
+  if (settings.encryption == "kms-dsse") headers[kHeader] = "aws:kms:dsse";
+  if (!settings.kms_key.empty())
+    headers["x-amz-server-side-encryption-aws-kms-key-id"] = settings.kms_key;
+  return headers;
 }
 
 class S3Backend final : public Backend {
  public:
   S3Backend(const BucketSettings& settings, S3Location location, Heartbeat heartbeat)
       : location_(std::move(location)),
+        encryption_(encryption_headers(settings)),
         web_(settings.ca_file.empty() ? variable_or({"AWS_CA_BUNDLE"}) : settings.ca_file,
-             std::move(heartbeat)),
+             settings.patience_ms, std::move(heartbeat)),
         chain_(settings, location_.region, web_) {}
 
   Status put(const std::string& name, Bytes content) override {
+    WebHeaders headers = encryption_;
+    headers["content-md5"] = content_md5(content);
+    headers["content-type"] = "application/octet-stream";
     return success_of(send({.method = "PUT",
                             .url = object_url(name),
-                            .headers = {{"content-md5", content_md5(content)},
-                                        {"content-type", "application/octet-stream"}},
+                            .headers = headers,
                             .body = content,
                             .check = check_stored}));
   }
@@ -162,8 +181,14 @@ class S3Backend final : public Backend {
 
   Result<WebResponse> send_signed(WebRequest request, const Credentials& credentials) {
     request.credentials = &credentials;
-    request.region = location_.region;
+    request.scope.region = location_.region;
     Result<WebResponse> response = web_.send(request);
+    if (response && response->status == 307) {
+      if (const auto url = redirected_url(request.url, response->location)) {
+        request.url = *url;
+        response = web_.send(request);
+      }
+    }
     if (!response) return error_at_bucket(response.error());
     return response;
   }
@@ -180,6 +205,7 @@ class S3Backend final : public Backend {
   }
 
   const S3Location location_;
+  const WebHeaders encryption_;
   WebClient web_;
   CredentialChain chain_;
 };

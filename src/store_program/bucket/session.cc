@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/clock.h"
+#include "base/numbers.h"
 #include "base/thread.h"
 #include "store_program/bucket/aws_texts.h"
 #include "store_program/bucket/backend.h"
@@ -66,6 +67,9 @@ class ArchiveSession {
     if (name == "credentials-file") settings_.credentials_file = value;
     if (name == "instance-role") settings_.uses_instance_role = value == "yes";
     if (name == "ca-file") settings_.ca_file = value;
+    if (name == "encryption") settings_.encryption = value;
+    if (name == "kms-key") settings_.kms_key = value;
+    if (name == "patience-ms") settings_.patience_ms = parse_int(value).value_or(0);
   }
 
   Result<std::unique_ptr<Backend>> open_backend() {

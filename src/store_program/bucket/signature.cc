@@ -30,8 +30,8 @@ std::string sha256_of_lines(std::initializer_list<Bytes> lines) {
 }  // namespace
 
 WebHeaders signed_headers(Bytes method, Bytes url, WebHeaders headers,
-                          const Credentials& credentials, const std::string& region,
-                          int64_t unix_ms) {
+                          const Credentials& credentials, const SigningScope& scope,
+                          int64_t unix_ms, Bytes payload) {
   url.remove_prefix(url.find("//") + 2);
   const size_t slash = url.find('/'), mark = std::min(url.find('?'), url.size());
   ASSERT(slash < mark);
@@ -39,7 +39,9 @@ WebHeaders signed_headers(Bytes method, Bytes url, WebHeaders headers,
   const Bytes query = url.substr(std::min(mark + 1, url.size()));
   const std::string date = amz_date(unix_ms), day = date.substr(0, date.find('T'));
   headers["host"] = url.substr(0, slash);
-  headers["x-amz-content-sha256"] = kUnsignedPayload;
+  const std::string payload_hash =
+      scope.service == "s3" ? std::string(kUnsignedPayload) : sha256_of_lines({payload});
+  headers["x-amz-content-sha256"] = payload_hash;
   headers["x-amz-date"] = date;
   if (!credentials.token.empty()) headers["x-amz-security-token"] = credentials.token;
 
@@ -48,14 +50,17 @@ WebHeaders signed_headers(Bytes method, Bytes url, WebHeaders headers,
     lines.append(name).append(":").append(value).append("\n");
     names.append(names.empty() ? "" : ";").append(name);
   }
-  const std::string hash = sha256_of_lines({method, path, query, lines, names, kUnsignedPayload});
-  const std::string scope = day + "/" + region + "/s3/aws4_request";
+  const std::string hash = sha256_of_lines({method, path, query, lines, names, payload_hash});
+  const std::string scope_text =
+      day + "/" + scope.region + "/" + std::string(scope.service) + "/aws4_request";
   std::string key = "AWS4" + credentials.secret;
-  for (const Bytes part : std::initializer_list<Bytes>{day, region, "s3", "aws4_request"})
+  for (const Bytes part :
+       std::initializer_list<Bytes>{day, scope.region, scope.service, "aws4_request"})
     key = hmac_sha256(key, {part});
-  const std::string mac = hmac_sha256(key, {"AWS4-HMAC-SHA256\n", date, "\n", scope, "\n", hash});
-  headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + credentials.key_id + "/" + scope +
-                             ", SignedHeaders=" + names + ", Signature=" +
+  const std::string mac =
+      hmac_sha256(key, {"AWS4-HMAC-SHA256\n", date, "\n", scope_text, "\n", hash});
+  headers["authorization"] = "AWS4-HMAC-SHA256 Credential=" + credentials.key_id + "/" +
+                             scope_text + ", SignedHeaders=" + names + ", Signature=" +
                              hex_digits({reinterpret_cast<const uint8_t*>(mac.data()), mac.size()});
   return headers;
 }

@@ -4,6 +4,8 @@
 
 #include <poll.h>
 
+#include <algorithm>
+
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/random.h"
@@ -14,6 +16,7 @@ namespace {
 // Each pause doubles, and is shortened by up to a half. Together they take 2.5 to 5 seconds.
 constexpr int kWebAttemptsMax = 7, kFirstPauseMs = 80;
 constexpr int kWebTimeoutsMax = 2;
+constexpr int64_t kPauseMsMax = 5'000, kRetryAfterSecondsMax = 60;  // for a patient client
 constexpr long kConnectSecondsMax = 10;
 constexpr long kStallSeconds = 20, kStallBytesPerSecond = 1'000;
 constexpr long kCurlBufferBytes = 256 << 10;
@@ -41,7 +44,7 @@ int beat_during_transfer(void* heartbeat, curl_off_t, curl_off_t, curl_off_t, cu
 WebHeaders headers_of(const WebRequest& request) {
   if (request.credentials == nullptr) return request.headers;
   return signed_headers(request.method, request.url, request.headers, *request.credentials,
-                        request.region, wall_clock_ms());
+                        request.scope, wall_clock_ms(), request.body.value_or(Bytes()));
 }
 
 WebResponse response_of(const CurlRequest& curl, std::string body) {
@@ -51,7 +54,14 @@ WebResponse response_of(const CurlRequest& curl, std::string body) {
   response.is_html = header("Content-Type").starts_with("text/html");
   response.is_framed = parse_uint(header("Content-Length")) == response.body.size() ||
                        header("Transfer-Encoding") == "chunked";
+  // S3 may send an error after it has answered 200. No object or listing has this root.
+  const bool has_error = Bytes(response.body).substr(0, 100).find("<Error>") != Bytes::npos &&
+                         response.body.starts_with('<');
+  if (response.is_success() && has_error) response.status = 500;
   if (response.is_success()) return response;
+  response.location = header("Location");
+  const int64_t retry_after_s = parse_int(header("Retry-After")).value_or(0);
+  response.retry_after_ms = 1000 * std::clamp<int64_t>(retry_after_s, 0, kRetryAfterSecondsMax);
   response.error = parse_service_error(Bytes(response.body).substr(0, kErrorXmlBytesMax));
   if (const std::string region = header("x-amz-bucket-region"); is_word_with(region, "-_"))
     response.error.region = region;
@@ -65,9 +75,9 @@ bool is_transient(const WebResponse& response) {
   const std::string& code = response.error.code;
   const bool is_cut_off = status < 200 || (code.empty() && !response.is_framed);
   return is_cut_off || (status >= 500 && status != 501) || status == 408 || status == 429 ||
-         code == "SlowDown" || code == "Throttling" || code == "RequestTimeout" ||
-         code == "BadDigest" || code == "IncompleteBody" || code == "OperationAborted" ||
-         code == "IDPCommunicationError";
+         code == "SlowDown" || code.starts_with("Throttling") || code == "RequestLimitExceeded" ||
+         code == "RequestTimeout" || code == "BadDigest" || code == "IncompleteBody" ||
+         code == "OperationAborted" || code == "IDPCommunicationError";
 }
 
 // Returns nullptr if another attempt may succeed.
@@ -98,20 +108,31 @@ struct WebClient::Attempt {
   bool may_pass = false, has_timed_out = false;
 };
 
-WebClient::WebClient(std::string ca_file, Heartbeat heartbeat)
-    : ca_file_(std::move(ca_file)), heartbeat_(std::move(heartbeat)) {}
+WebClient::WebClient(std::string ca_file, int64_t patience_ms, Heartbeat heartbeat)
+    : ca_file_(std::move(ca_file)), patience_ms_(patience_ms), heartbeat_(std::move(heartbeat)) {}
 
 Result<WebResponse> WebClient::send(const WebRequest& request) {
   if (!request.url.starts_with("https://") && !request.url.starts_with("http://"))
     return Error{"the endpoint must begin with https:// or http://"};
+  const int64_t patient_until_ms = monotonic_clock_ms() + patience_ms_;
   int timeouts = 0;
-  for (int attempts = 1, pause_ms = kFirstPauseMs;; attempts++, pause_ms *= 2) {
+  int64_t pause_ms = kFirstPauseMs;
+  for (int attempts = 1;; attempts++, pause_ms = std::min(2 * pause_ms, kPauseMsMax)) {
     Attempt last = attempt(request);
     timeouts += last.has_timed_out;
-    if (!last.may_pass || attempts == kWebAttemptsMax || timeouts == kWebTimeoutsMax)
-      return std::move(last.outcome);
+    const bool is_patient = monotonic_clock_ms() < patient_until_ms;
+    const bool is_last = attempts >= kWebAttemptsMax || timeouts >= kWebTimeoutsMax;
+    if (!last.may_pass || (is_last && !is_patient)) return std::move(last.outcome);
+    const int64_t asked_ms = is_patient && last.outcome ? last.outcome->retry_after_ms : 0;
+    sleep(std::max(asked_ms, pause_ms - static_cast<int64_t>(fast_random() % (pause_ms / 2))));
+  }
+}
+
+void WebClient::sleep(int64_t ms) {
+  constexpr int64_t kStepMs = 1000;
+  for (; ms > 0; ms -= kStepMs) {
     heartbeat_();
-    poll(nullptr, 0, pause_ms - static_cast<int>(fast_random() % (pause_ms / 2)));
+    poll(nullptr, 0, static_cast<int>(std::min(ms, kStepMs)));
   }
 }
 

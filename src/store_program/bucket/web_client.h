@@ -18,6 +18,8 @@ struct WebResponse {
   std::string body;
   ServiceError error;              // unless it is a success
   std::optional<int64_t> date_ms;  // the service's clock
+  int64_t retry_after_ms = 0;
+  std::string location;  // the target of a redirect
   bool has_etag = false, is_html = false;
   bool is_framed = false;  // its headers say where the body ends, so none of it is missing
 
@@ -32,16 +34,16 @@ struct WebRequest {
   std::optional<Bytes> body;
   size_t response_bytes_max = 64 << 10;
   bool is_local = false;  // no proxy can reach the address
-  // With these two, the request is signed for S3.
+  // With these, the request is signed.
   const Credentials* credentials = nullptr;
-  std::string region;
+  SigningScope scope;
   // It judges a response with a status of 2xx. After an error the request is repeated.
   std::function<Status(const WebResponse&)> check;
 };
 
 class WebClient {
  public:
-  WebClient(std::string ca_file, Heartbeat heartbeat);
+  WebClient(std::string ca_file, int64_t patience_ms, Heartbeat heartbeat);
 
   // Returns the outcome of the last attempt, whatever its status.
   Result<WebResponse> send(const WebRequest& request);
@@ -49,9 +51,11 @@ class WebClient {
  private:
   struct Attempt;
   Attempt attempt(const WebRequest& request);
+  void sleep(int64_t ms);
   void set_options(const WebRequest& request);
 
   const std::string ca_file_;
+  const int64_t patience_ms_;
   Heartbeat heartbeat_;
   CurlRequest curl_;
 };

@@ -5,6 +5,7 @@ import os
 import pathlib
 
 from tests.harness import Fixture, Server, until
+from tests.harness.archive import Listing
 from tests.harness.cluster import Cluster
 from tests.harness.slots import SLOTS
 
@@ -90,9 +91,10 @@ def test_restore_with_synchronous_replica(fixture: Fixture) -> None:
     test_restore_in_cluster(fixture, backup_count=1)
 
 
-def flushes_in_new_backup(operator: Operator, server: Server) -> tuple[str, list[str]]:
-    name = back_up(operator, server)
-    return name, operator.follow(blocks_of(BACKUP, "Undoing a FLUSHALL")[0], server).splitlines()
+def flushes_in_new_backup(operator: Operator, server: Server) -> list[str]:
+    back_up(operator, server)
+    listing = Listing(operator.follow(blocks_of(BACKUP, "Undoing a FLUSHALL")[0], server))
+    return [flush.point for flush in listing.flushes]
 
 
 def test_undoing_a_flush(fixture: Fixture) -> None:
@@ -105,14 +107,13 @@ def test_undoing_a_flush(fixture: Fixture) -> None:
             client.call_all([("SET", key, key) for key in keys])
             lines = f"{flush}; SET later 1; BACKUP begins-a-file-{week}; SET latest 1"
             client.call_all([line.split() for line in lines.split(";")])
-        name, (found,) = flushes_in_new_backup(operator, server)
-        operator.follow(f"{found}\n" + blocks_of(BACKUP, "Undoing a FLUSHALL")[1], server)
-        restore(operator, server, name)
+        point = flushes_in_new_backup(operator, server)[-1]
+        operator.follow(f"point={point}\n" + blocks_of(BACKUP, "Undoing a FLUSHALL")[1], server, {6379: server})
         with server.connect() as client:
             client.ok(f"SELECT {week}")
-            assert client.call("MGET", *keys, "later", "latest") == [*keys, None, None]
+            assert client.call("MGET", *keys, "later", "latest") == [*keys, b"1", b"1"]
     server.order("FLUSHALL")
     server.ask("BGREWRITEAOF")
     until("the rewrite has ended", lambda: {"aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0"}.items() <=
           server.info("persistence").items())
-    assert flushes_in_new_backup(operator, server)[1] == []
+    assert flushes_in_new_backup(operator, server) == []

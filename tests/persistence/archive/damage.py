@@ -1,13 +1,16 @@
-"""Restores that cannot succeed."""
+"""Damaged and missing objects, and restores that cannot succeed."""
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import random
 from collections.abc import Iterator
 
 from tests.harness import archive, programs, until
-from tests.harness.archive import time_text
+from tests.harness.archive import await_archived, time_text
+from tests.harness.fixtures.log import LOGGED
+from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.marks import sanitized
 from tests.harness.preload import DISK_FULL, SYNCS_FAIL, SYNCS_HANG
 from tests.harness.runner import Counts
@@ -15,6 +18,7 @@ from tests.harness.runner import Counts
 from .fixture import ArchiveFixture, assert_same, state_of
 
 DAMAGES_FOR_SAMPLE = 3
+COLD_BYTES = 200_000
 
 
 def damages(objects: dict[str, bytes], dice: random.Random) -> Iterator[tuple[str, str, bytes | None]]:
@@ -56,10 +60,63 @@ def test_each_object(fixture: ArchiveFixture) -> Counts:
         else:
             assert name in run.stderr, f"{name} was {what}: {run}"
             assert content is not None or archive.list_archive(fixture.binary, fixture.url).problems, name
+        verified = archive.run_tool(fixture.binary, "--verify-archive", fixture.url)
+        is_decodable = what.startswith("damaged") and name.endswith(".zst") and run.returncode == 0
+        assert content is None or is_decodable or (verified.returncode == 1 and name in verified.stdout), verified
         counts["damages named" if run.returncode else "damages without effect"] += 1
         path.write_bytes(objects[name])
+    assert "all are sound" in archive.run_tool(fixture.binary, "--verify-archive", fixture.url).stdout
     fixture.check(newest)
     return counts
+
+
+def test_damaged_piece_is_sent_again(fixture: ArchiveFixture) -> None:
+    """the server finds an emptied or altered piece of a value that never changes, and later points restore"""
+    node = fixture.archiving("--archive-keep", "4s")
+    node.order("SET", "cold", os.urandom(COLD_BYTES))
+    for damage in (lambda content: b"", lambda content: content[:-100] + bytes([content[-100] ^ 1]) + content[-99:]):
+        history = await_archived(node)
+        for name, size in fixture.objects().items():
+            if size > COLD_BYTES:
+                with contextlib.suppress(FileNotFoundError):
+                    (fixture.url / name).write_bytes(damage((fixture.url / name).read_bytes()))
+        until("a new history has begun", lambda: await_archived(node) != history)
+    node.order("CONFIG", "SET", "archive-keep", "7d")
+    wanted = state_of(node)
+    node.terminate()
+    node.kill()
+    fixture.check(wanted)
+
+
+def test_earlier_base(fixture: ArchiveFixture) -> None:
+    """without its newest base, a point is restored from the base before"""
+    node = fixture.archiving()
+    node.order("SET", "large", os.urandom(2 << 20))
+    until("there is a second base", lambda: archive.archive_info(node)["bases"] == "2")
+    wanted = state_of(node)
+    node.terminate()
+    node.kill()
+    newest = max((fixture.url / "bases").iterdir())
+    for spoil in (lambda: newest.write_bytes(b"cobnut"), newest.unlink):
+        spoil()
+        run = fixture.try_restore()
+        assert run.returncode == 0 and newest.name in run.stderr, run
+        assert_same(state_of(fixture.target), wanted, run)
+
+
+def test_no_backup_exists(fixture: ArchiveFixture) -> None:
+    """an empty archive, a replica that alone has archive-url, and a start without the archived data are reported"""
+    fixture.url.mkdir()
+    for flag in ("--list-archive", "--verify-archive"):
+        run = archive.run_tool(fixture.binary, flag, fixture.url)
+        assert run.returncode == 1 and "nothing to restore" in run.stderr, run
+    replica = fixture.replica(fixture.unlogged(), NO_MAPS, *LOGGED, *fixture.archive_flags)
+    replica.await_log("give the master this archive-url")
+    assert "only a master" in archive.archive_info(replica)["error"]
+    node = fixture.archiving()
+    node.terminate()
+    node.kill()
+    fixture.archiving().await_log("the archive holds other data")
 
 
 def test_interrupted(fixture: ArchiveFixture) -> None:

@@ -18,7 +18,7 @@ from tests.harness.fixtures.maps import NO_MAPS, Maps
 from tests.harness.loads.all_types import Load
 from tests.harness.twins import Contents, contents, differences
 
-INTERVAL = "100ms"
+INTERVAL = "100ms"  # with this, a master leaves a sign of life every 3 seconds
 QUIET_SECONDS = 0.5  # for this long, a scenario watches for something that must not happen
 
 
@@ -56,12 +56,12 @@ class ArchiveFixture(LogFixture):
         await_archived(node)
         return node
 
-    def group(self) -> Group:
+    def group(self, *flags: object) -> Group:
         """Its master changes only when the scenario causes that."""
         group = Group(self.binary, self.folder)
         group.servers, group.endings = self.servers, self.endings
         group.form(3, [*LOGGED, *self.archive_flags, "--cluster-manual-failover-timeout", PATIENT_MS,
-                       "--shutdown-timeout", 0], timeout_ms=PATIENT_MS)
+                       "--shutdown-timeout", 0, *flags], timeout_ms=PATIENT_MS)
         await_archived(group.master())
         return group
 
@@ -101,6 +101,9 @@ class ArchiveFixture(LogFixture):
                 with contextlib.suppress(FileNotFoundError):
                     sizes[str(path.relative_to(self.url))] = path.stat().st_size
         return sizes
+
+    def pieces(self) -> set[str]:
+        return {name for name in self.objects() if name.startswith("data/")}
 
     def remount(self, place: pathlib.Path) -> None:
         (link := self.mount.with_name("link")).symlink_to(place)

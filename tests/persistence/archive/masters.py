@@ -109,6 +109,7 @@ def test_two_masters(fixture: ArchiveFixture) -> None:
     first = fixture.archiving()
     second = fixture.replica(first, NO_MAPS, *LOGGED, *fixture.archive_flags)
     second.order("REPLICAOF", "NO", "ONE")
+    second.order("ARCHIVE", "AS", "SUCCESSOR")
     states = {}
     for node in (second, first):
         fixture.archived_point(node)

@@ -81,6 +81,7 @@ def test_gap_after_kill(fixture: ArchiveFixture) -> None:
         node.kill()
     node.restart(node.kill).close()
     fixture.check_newest(node)
+    assert archive_info(node)["gaps"] == "1" and "there is a gap" in node.log()
     (first_ms, last_ms), = fixture.listing().gaps
     error = fixture.refusal("--until", time_text(missed.time_ms))
     assert first_ms < missed.time_ms < last_ms and time_text(first_ms) in error and time_text(last_ms) in error, error
@@ -90,16 +91,33 @@ def test_gap_after_kill(fixture: ArchiveFixture) -> None:
 
 
 def test_idle(fixture: ArchiveFixture) -> None:
-    """an idle server sends nothing, and its idle time can be restored, also after a kill and a restart"""
+    """an idle server sends no piece, and its idle time can be restored, also after a kill and a restart"""
     node = fixture.archiving()
     node.set_file_bytes(8 << 20)
     fixture.archived_point(node)
-    sent = archive_info(node)["sent_bytes"]
-    assert not within(QUIET_SECONDS, lambda: archive_info(node)["sent_bytes"] != sent)
+    pieces = fixture.pieces()
+    assert not within(QUIET_SECONDS, lambda: fixture.pieces() - pieces)
     idle = fixture.point(node)
     fixture.check_points(idle)
     node.restart(node.kill).close()
     fixture.check_points(fixture.archived_point(node), idle)
+
+
+def test_exact(fixture: ArchiveFixture) -> None:
+    """--exact waits for an idle master's next sign, and fails for a time that the archive does not reach"""
+    node = fixture.archiving()
+    fixture.archived_point(node)
+    idle = fixture.point(node)
+    assert fixture.check(idle.contents, "--until", idle.time_ms, "--exact").time_ms == idle.time_ms
+    future = time_text(fixture.tick() + 7_200_000)
+    assert "future" in fixture.refusal("--until", future, "--exact")
+    with fixture.away():
+        fixture.write(node)
+        missed = fixture.tick()
+        node.kill()
+    assert "s earlier" in fixture.refusal("--until", missed, "--exact")
+    nearest = fixture.try_restore("--until", missed)
+    assert restored_by(nearest).time_ms < missed and "s earlier" in nearest.stderr, nearest
 
 
 def test_restart_sends_no_file_again(fixture: ArchiveFixture) -> None:

@@ -65,6 +65,27 @@ def test_weeks(fixture: ArchiveFixture) -> str:
     return pass_days(fixture, days=30, kept_days=7, steps_of_day=3)
 
 
+def test_shorter_keep(fixture: ArchiveFixture) -> None:
+    """a shorter archive-keep deletes nothing at once, by CONFIG SET or by a restart, but ARCHIVE PRUNE does"""
+    calendar = Calendar(fixture)
+    node = fixture.archiving()
+    point = fixture.archived_point(node)
+    for _ in range(2):
+        node.order("CONFIG", "SET", "archive-keep", "7d")
+        node.order("CONFIG", "SET", "archive-keep", "1m")
+        node.await_log("the shorter archive-keep takes effect in 1d")
+        node.flags += ["--archive-keep", "1m"]
+        node.restart(node.terminate).close()
+        await_archived(node)
+        calendar.advance(HOUR_SECONDS)
+        fixture.archived_point(node)
+        fixture.check_points(point)
+    node.order("ARCHIVE", "PRUNE")
+    until("the point is pruned", lambda: list_archive(fixture.binary, fixture.url).spans[0].first_ms > point.time_ms)
+    node.await_log("have expired, and are deleted")
+    fixture.check_newest(node)
+
+
 def test_what_stays(fixture: ArchiveFixture) -> None:
     """a server that starts empty succeeds none, and prunes neither the old newest point nor foreign files"""
     def is_pruned() -> bool:

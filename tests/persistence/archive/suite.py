@@ -7,18 +7,18 @@ import functools
 from tests.harness import Runner, Suite
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import damage, features, formats, masters, outages, points, random_times, releases, retention
+from . import damage, features, formats, into, masters, outages, owners, points, random_times, releases, retention
 from .fixture import ArchiveFixture
 
-RANDOM = [random_times.restarts, random_times.failovers]
+RANDOM = [random_times.restarts, random_times.failovers, owners.drills]
 SCENARIOS = named(RANDOM) | tests_in(random_times, points, masters, damage, outages, features, retention, formats,
-                                     releases)
-SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 1 --samples 3", seconds=30)
+                                     releases, owners, into)
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 1 --samples 3", seconds=60)
 
 
 def main() -> int:
     runner = Runner(SUITE)
-    runner.add_argument("--rounds", type=positive, default=4, help="of restarts and of failovers; default: %(default)s")
+    runner.add_argument("--rounds", type=positive, default=4, help="of each random scenario; default: %(default)s")
     runner.add_argument("--seed", type=int, default=1, help="of the first round; default: %(default)s")
     runner.add_argument("--samples", type=positive, default=25,
                         help="restores to random times in each round; default: %(default)s")

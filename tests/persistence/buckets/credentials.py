@@ -63,6 +63,26 @@ def test_web_identity(fixture: Fixture) -> None:
     check_renewal(child, issuer, file)
 
 
+def test_profile_with_role(fixture: Fixture) -> None:
+    """a profile assumes its role with a token, or with the keys of another profile"""
+    issuer, file = MockIssuer(fixture, MockS3(fixture)), pathlib.Path(fixture.folder, "credentials")
+    (token := file.with_name("token")).write_text(issuer.proof, encoding="ascii")
+    file.write_text(f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n"
+                    f"[profile token]\nrole_arn = {issuer.ROLE}\nweb_identity_token_file = {token}\n"
+                    f"[keys]\nrole_arn = {issuer.ROLE}\nsource_profile = default\n"
+                    f"[alone]\nrole_arn = {issuer.ROLE}\n", encoding="ascii")
+    variables = {"AWS_ENDPOINT_URL_STS": f"{issuer.url}/sts", "AWS_SHARED_CREDENTIALS_FILE": str(file)}
+    for number, profile in enumerate(("token", "keys"), 1):
+        Child(fixture, issuer.s3.url, environment={**variables, "AWS_PROFILE": profile}).put("a")
+        assert issuer.s3.last_key_id == f"TEMPORARY{number}"
+    with failing("needs source_profile"):
+        Child(fixture, issuer.s3.url, environment={**variables, "AWS_PROFILE": "alone"}).put("a")
+    file.unlink()
+    Child(fixture, issuer.s3.url, environment={
+        **variables, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token), "AWS_ROLE_ARN": issuer.ROLE}).put("a")
+    assert issuer.s3.last_key_id == "TEMPORARY3", "a missing file hides no other source"
+
+
 def test_container(fixture: Fixture) -> None:
     """the endpoint of ECS and of EKS Pod Identity"""
     issuer, file = MockIssuer(fixture, MockS3(fixture)), pathlib.Path(fixture.folder, "token")

@@ -140,6 +140,8 @@ def test_wrong_replies(fixture: Fixture) -> None:
             (REMOVE, "the bucket does not exist", [error(404, "NoSuchBucket")]),
             (PUT, "HTTP 503 SlowDown", [error(503, "SlowDown")]),
             (GET, "redirects are not followed", [Reply(307, headers={"Location": elsewhere.url})]),
+            (GET, "moved the object offline", [error(403, "InvalidObjectState")]),
+            (GET, "quota is used up", [error(403, "QuotaExceeded")]),
             (GET, "region eu-north-1", [Reply(301, headers={"x-amz-bucket-region": "eu-north-1"})]),
             (GET, "s ahead of the service's", [Reply(403, headers={"Date": yesterday})])]
 

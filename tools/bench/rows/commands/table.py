@@ -14,7 +14,7 @@ REASONS = {
         "map.* bless|* backup stick cl.throttle cluster|leave memory|curve sexpire sexpireat sexpiretime spersist "
         "spexpire spexpireat spexpiretime spttl sttl zexpire zexpireat zexpiretime zpersist zpexpire zpexpireat "
         "zpexpiretime zpttl zttl lmovem blmovem sdiffcard sunioncard config|export config|forget config|origins "
-        "config|reload",
+        "config|reload archive|*",
     "Its work is on files. The rows `snapshot` and `log` measure those that hold data.":
         "save bgsave bgrewriteaof config|rewrite acl|load acl|save cluster|saveconfig",
     "It needs a second server. The rows `replica` and `cluster` measure replication, failover and migration.":

@@ -1,0 +1,151 @@
+#include "archive/owner/admission.h"
+
+#include <algorithm>
+
+#include "archive/shard_bucket.h"
+#include "base/log.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "server_state/server.h"
+
+namespace cobnut::archive {
+namespace {
+
+constexpr int64_t kUnsureMostMs = 3000;  // Writers of stores may wait so long for the first look.
+
+// The directory of a new archive does not exist until something is written there.
+Result<OwnerWatch::Verdict> look_or_create(OwnerWatch& watch, Bucket& whole) {
+  Result<OwnerWatch::Verdict> verdict = watch.look(monotonic_clock_ms());
+  if (verdict.ok()) return verdict;
+  const std::string name = kChecksPrefix + random_hex(16);
+  RETURN_IF_ERROR(whole.put(name, name));
+  static_cast<void>(whole.remove(name));  // A bucket with a retention lock keeps it.
+  return watch.look(monotonic_clock_ms());
+}
+
+}  // namespace
+
+void Admission::start(bool is_snapshot) {
+  is_snapshot_.store(is_snapshot);
+  is_unsure_.store(is_snapshot || lineage_of(server_).empty());
+  unsure_until_ms_ = monotonic_clock_ms() + kUnsureMostMs;
+}
+
+void Admission::tick() {
+  if (server_.replication.is_replica.load()) {
+    was_replica_.store(true);
+    if (is_unsure_.load() && follows_master(server_)) {  // The master's data say what they are.
+      is_snapshot_.store(false);
+      is_unsure_.store(false);
+    }
+  }
+  const int64_t now_ms = monotonic_clock_ms();
+  if (!leads(server_)) {
+    unsure_until_ms_ = now_ms + kUnsureMostMs;
+    return;
+  }
+  if (now_ms >= unsure_until_ms_) is_unsure_.store(false);
+  if (!was_admitted_.load() || !is_copy()) return;
+  // The owner may have taken its data back from a restored copy, as that one's replica. Otherwise
+  // an operator has sent ARCHIVE AS COPY.
+  const std::optional<Origin> origin = standing_.origin();
+  const bool has_taken_back =
+      was_replica_.load() && !server_.cluster.has_bus() && origin && origin->url() == url_;
+  if (!has_taken_back) return was_admitted_.store(false);
+  standing_.set_origin(std::nullopt);
+  standing_.set_role(Role::kOwner, url_);
+}
+
+StoreRights Admission::store_rights() const {
+  if (is_unsure_.load()) return StoreRights::kUnknown;
+  const Role kept = standing_.role_at(url_);
+  const bool is_guest = kept == Role::kGuest || kept == Role::kCopy ||
+                        (waits_as_guest_.load() && kept != Role::kSuccessor);
+  return is_guest ? StoreRights::kFreeNames : StoreRights::kAll;
+}
+
+std::string Admission::obstacle() const {
+  const MutexLock lock(mutex_);
+  return obstacle_;
+}
+
+// An elected master is an owner. Only a promotion by hand may leave the old master leading.
+Role Admission::role() const {
+  const Role kept = standing_.role_at(url_);
+  if (kept != Role::kOwner) return kept;
+  if (is_snapshot_.load()) return Role::kGuest;
+  return was_replica_.load() && !server_.cluster.has_bus() ? Role::kPromoted : Role::kOwner;
+}
+
+Result<bool> Admission::await(LiveHistory& live, Bucket& whole, Health& health,
+                              const Uploader::Pause& pause) {
+  while (!live.has_begun()) {
+    if (live.update().has_ended() && !live.has_begun()) return false;
+    RETURN_IF_ERROR(pause(1));
+  }
+  const bool goes_on = was_admitted_.load() && role() == Role::kOwner;
+  Result<bool> is_admitted = goes_on ? true : watch_owner(live, whole, health, pause);
+  if (is_admitted.ok() && *is_admitted) {
+    standing_.set_role(Role::kOwner, url_);
+    is_snapshot_.store(false);
+    was_replica_.store(false);
+    was_admitted_.store(true);
+  }
+  is_unsure_.store(false);
+  waits_as_guest_.store(false);
+  const MutexLock lock(mutex_);
+  obstacle_.clear();
+  return is_admitted;
+}
+
+// A shutdown leaves time for the first base, but not for a wait for another server.
+Result<bool> Admission::watch_owner(LiveHistory& live, Bucket& whole, Health& health,
+                                    const Uploader::Pause& pause) {
+  using enum OwnerWatch::Verdict;
+  constexpr int64_t kRetryLeastMs = 100, kRetryMostMs = 2000;
+  ShardBucket bucket(whole, live.shard());
+  OwnerWatch watch(bucket, role(), live.ancestors());
+  for (int64_t retry_ms = kRetryLeastMs;;) {
+    if (const Role now = role(); now == Role::kSuccessor || now == Role::kCopy)
+      return now == Role::kSuccessor;
+    const bool waits = !obstacle().empty();
+    Result<OwnerWatch::Verdict> verdict =
+        waits ? watch.look(monotonic_clock_ms()) : look_or_create(watch, whole);
+    RETURN_IF_ERROR(pause(0));
+    verdict.ok() ? health.recover(Health::kTransfer)
+                 : health.fail(Health::kTransfer, verdict.error());
+    if (verdict.ok() && *verdict == kGone) return true;
+    if (verdict.ok() && *verdict == kAlive && role() != Role::kSuccessor) {
+      become_copy(watch);
+      return false;
+    }
+    if (verdict.ok() && !waits) begin_wait(watch);
+    is_unsure_.store(false);
+    const EndReason end = live.update().end_reason;
+    if (end != EndReason::kOpen && (end != EndReason::kStopped || verdict.ok())) return false;
+    retry_ms = verdict.ok() ? kRetryLeastMs : std::min(2 * retry_ms, kRetryMostMs);
+    RETURN_IF_ERROR(pause(verdict.ok() ? watch.pause_ms() : retry_ms));
+  }
+}
+
+void Admission::begin_wait(const OwnerWatch& watch) {
+  waits_as_guest_.store(watch.role() == Role::kGuest);
+  if (const Role kept = standing_.role_at(url_); kept == Role::kOwner || kept == Role::kPromoted)
+    standing_.set_role(watch.role(), url_);
+  const std::string text = "the server " + printable(watch.owner()) +
+                           " may still write to this archive. This one sends nothing until that "
+                           "is gone, or until ARCHIVE AS SUCCESSOR";
+  log::warning("archive", "%s", text.c_str());
+  const MutexLock lock(mutex_);
+  obstacle_ = text;
+}
+
+void Admission::become_copy(const OwnerWatch& watch) {
+  log::warning("archive",
+               "the server %s owns this archive, and is alive. So this one is a copy, and archives "
+               "nothing. Give it another archive-url, or send ARCHIVE AS SUCCESSOR",
+               printable(watch.owner()).c_str());
+  standing_.set_role(Role::kCopy, url_);
+}
+
+}  // namespace cobnut::archive

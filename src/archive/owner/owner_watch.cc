@@ -1,0 +1,140 @@
+#include "archive/owner/owner_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cobnut::archive {
+namespace {
+
+constexpr int64_t kUsualSignMs = 30'000;
+constexpr int64_t kSignsMissed = 3;  // After so many, the owner is gone.
+constexpr int64_t kLooksPerSign = 10;
+
+// A master of 0.6.0 leaves no signs while it is idle.
+int64_t sign_ms_of(const History& history) {
+  return history.sign_ms != 0 ? std::min(history.sign_ms, kUsualSignMs) : kUsualSignMs;
+}
+
+}  // namespace
+
+int64_t sign_period_ms(int64_t interval_ms) { return std::min(30 * interval_ms, kUsualSignMs); }
+
+const ListedHistory* recent_owner(const Catalog& catalog, int64_t now_ms) {
+  for (const auto& [name, history] : catalog.histories) {
+    const bool is_recent = now_ms - history.until_ms < kSignsMissed * sign_ms_of(history);
+    if (is_recent && history.end_reason == EndReason::kOpen && !catalog.successor_of(history))
+      return &history;
+  }
+  return nullptr;
+}
+
+Result<OwnerWatch::Verdict> OwnerWatch::look(int64_t now_ms, const std::vector<std::string>& own) {
+  own_ = own;
+  looks_++;
+  Result<Verdict> verdict = first_versions_ ? later_look(now_ms) : first_look(now_ms);
+  // The owner may have had the same outage, so its silence counts anew.
+  if (!verdict.ok()) silent_ms_ = 0;
+  if (verdict.ok()) looked_ms_ = now_ms;
+  return verdict;
+}
+
+// The first looks come sooner, since a master that has just stepped down says so within moments.
+int64_t OwnerWatch::pause_ms() const {
+  constexpr int64_t kFirstPauseMs = 50;
+  return std::min(kFirstPauseMs * looks_, std::max(sign_ms_, kUsualSignMs / 10) / kLooksPerSign);
+}
+
+Result<OwnerWatch::Verdict> OwnerWatch::first_look(int64_t now_ms) {
+  Result<Catalog> catalog = read_catalog();
+  RETURN_IF_ERROR(catalog);
+  const bool has_kin = std::ranges::any_of(
+      catalog->histories, [this](const auto& entry) { return is_kin(entry.second); });
+  if (!has_kin) role_ = Role::kGuest;
+  if (role_ == Role::kOwner) return Verdict::kGone;
+  for (const auto& [name, history] : catalog->histories)
+    versions_[name] = history.versions.empty() ? 0 : *history.versions.rbegin();
+  first_versions_ = versions_;
+  began_ms_ = now_ms;
+  return has_rival(*catalog) ? Verdict::kUnknown : Verdict::kGone;
+}
+
+// A guest that has seen a sign waits for silence even after the owner's last word, since that may
+// be a restart. And a sign proves life only if it comes a whole period after the first look. An
+// earlier one may be from the process that the guest has replaced.
+Result<OwnerWatch::Verdict> OwnerWatch::later_look(int64_t now_ms) {
+  Result<Versions> versions = list_versions();
+  RETURN_IF_ERROR(versions);
+  std::vector<std::string> advanced;
+  for (const auto& [name, number] : *versions) {
+    if (!versions_.contains(name) || number > versions_[name]) advanced.push_back(name);
+  }
+  silent_ms_ += std::min(now_ms - looked_ms_, sign_ms_ / 2);  // A look may have hung.
+  if (!advanced.empty()) {
+    Result<Catalog> catalog = read_catalog();
+    RETURN_IF_ERROR(catalog);
+    versions_ = std::move(*versions);
+    if (!has_rival(*catalog) && role_ == Role::kPromoted) return Verdict::kGone;
+    for (const std::string& name : advanced) {
+      const ListedHistory* const history = catalog->find(name);
+      if (history == nullptr || !is_watched(*history)) continue;
+      silent_ms_ = 0;
+      const bool is_open = history->is_readable && history->end_reason == EndReason::kOpen;
+      if (is_open && role_ == Role::kGuest && looked_ms_ - began_ms_ >= sign_ms_)
+        return Verdict::kAlive;
+    }
+  }
+  return silent_ms_ >= kSignsMissed * sign_ms_ ? Verdict::kGone : Verdict::kUnknown;
+}
+
+Result<OwnerWatch::Versions> OwnerWatch::list_versions() {
+  Versions versions;
+  const Status listed = bucket_.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
+    if (const std::optional<VersionId> id = VersionId::parse(name))
+      versions[id->history] = std::max(versions[id->history], id->number);
+  });
+  RETURN_IF_ERROR(listed);
+  return versions;
+}
+
+Result<Catalog> OwnerWatch::read_catalog() {
+  Result<Catalog> catalog = Catalog::read(bucket_);
+  RETURN_IF_ERROR(catalog);
+  for (const std::string& name : own_) catalog->histories.erase(name);
+  return catalog;
+}
+
+bool OwnerWatch::is_kin(const ListedHistory& history) const {
+  return std::ranges::any_of(lineage_, [&](const std::string& name) {
+    return name == history.name || std::ranges::count(history.ancestors, name) > 0;
+  });
+}
+
+// A guest watches the histories of its first look, and their descendants. Any other one comes from
+// a second guest, which was only quicker to find the owner gone.
+bool OwnerWatch::is_watched(const ListedHistory& history) const {
+  if (role_ == Role::kPromoted) return is_kin(history);
+  const auto was_there = [this](const std::string& name) {
+    return first_versions_->contains(name);
+  };
+  return was_there(history.name) || std::ranges::any_of(history.ancestors, was_there);
+}
+
+// A master that has stepped down has a successor, which a guest must wait for.
+bool OwnerWatch::has_rival(const Catalog& catalog) {
+  bool found = false;
+  for (const auto& [name, history] : catalog.histories) {
+    const bool has_left = history.end_reason == EndReason::kStopped ||
+                          (history.end_reason == EndReason::kDemoted && role_ == Role::kPromoted);
+    const auto continues_it = [&history = history](const auto& entry) {
+      return entry.second.descends_from(history) && history.until_ms <= entry.second.since_ms;
+    };
+    if (has_left || !is_watched(history) || std::ranges::any_of(catalog.histories, continues_it))
+      continue;
+    found = true;
+    if (history.is_readable) owner_ = history.server;
+    sign_ms_ = std::max(sign_ms_, sign_ms_of(history));
+  }
+  return found;
+}
+
+}  // namespace cobnut::archive

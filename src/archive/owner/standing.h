@@ -1,0 +1,73 @@
+// Standing tells what the data of this server may do to an archive and to their stores. Two replica
+// set records hold that, so restarts, replicas and successors all know it (L10):
+//
+//   archive-role    "promoted", "guest", or "copy" or "successor" and a URL. An owner has none.
+//   archive-origin  Only restored data have it, until they have succeeded their original.
+//
+// Any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/bucket.h"
+
+namespace cobnut {
+class Effects;
+struct Server;
+namespace aof {
+class ChangeFeed;
+}
+}  // namespace cobnut
+
+namespace cobnut::archive {
+
+enum class Role : uint8_t {
+  kOwner,      // It archives at once, if its data have passed through the archive.
+  kPromoted,   // REPLICAOF NO ONE has made it a master. It waits while its old master leads.
+  kGuest,      // It waits until the owner is gone, and becomes a copy if the owner is alive.
+  kCopy,       // It never archives there.
+  kSuccessor,  // An operator has told it to archive at once.
+};
+
+// The archive from which the data were restored.
+struct Origin {
+  bool is_copy = false;  // Otherwise it is not known yet whether the original is alive.
+  std::string shard, history;
+  BucketPlace place;
+
+  const std::string& url() const { return place.at("url"); }
+  std::string encode() const;
+  static std::optional<Origin> decode(Bytes text);
+};
+
+// Returns the records with which a restored log ends. `role` is kGuest, kCopy or kSuccessor.
+std::string records_of_restore(Role role, Origin origin);
+
+// Returns the histories that the server's data have passed through, the newest first.
+std::vector<std::string> lineage_of(const Server& server);
+constexpr Bytes kLineageRecord = "archive-history";
+
+class Standing {
+ public:
+  Standing(Server& server, aof::ChangeFeed& feed) : server_(server), feed_(feed) {}
+
+  Role role_at(const std::string& url) const;
+  std::optional<Origin> origin() const;
+
+  // These two take effect soon, unless the record or the server's role changes before that.
+  void set_role(Role role, const std::string& url);
+  void set_origin(const std::optional<Origin>& origin);
+  // Carries out ARCHIVE AS. `url` is empty without archive-url. REQUIRES: all shards are held.
+  void decide(Role role, const std::string& url, Effects* effects);
+
+ private:
+  void post_record(Bytes name, std::string value);
+
+  Server& server_;
+  aof::ChangeFeed& feed_;
+};
+
+}  // namespace cobnut::archive

@@ -1,0 +1,56 @@
+#include "archive/reader/piece_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cobnut::archive {
+namespace {
+
+constexpr uint64_t kRequestsMax = 16;
+constexpr uint64_t kPiecesPerChildLeast = 8;  // A child process takes some milliseconds to start.
+constexpr int64_t kLargeRequestsMax = 4;      // Each of them may hold 9 MiB.
+
+}  // namespace
+
+PieceReader::PieceReader(OpenBucket open, std::string shard, const std::vector<PieceRun>& plan,
+                         const ListedPieces& listed)
+    : open_(std::move(open)), prefix_(shard_prefix(shard)), listed_(listed) {
+  uint64_t pieces = 0;
+  for (const PieceRun& run : plan) {
+    if (run.count > 0) unrequested_.push_back(run);
+    pieces += run.count;
+  }
+  requests_max_ = std::clamp<uint64_t>(pieces / kPiecesPerChildLeast, 1, kRequestsMax);
+}
+
+Result<std::optional<std::string>> PieceReader::get(const PieceId& id) {
+  request_ahead();
+  if (requests_.empty()) requests_.push_back({idle_bucket()});
+  idle_.push_back(std::move(requests_.front().bucket));
+  requests_.pop_front();
+  Result<std::optional<std::string>> object = idle_.back()->get(prefix_ + id.name());
+  if (object.ok()) request_ahead();
+  return object;
+}
+
+void PieceReader::request_ahead() {
+  while (!unrequested_.empty() && requests_.size() < requests_max_) {
+    PieceRun& run = unrequested_.front();
+    const bool is_large = listed_.large.contains(run.first);
+    if (is_large && std::ranges::count(requests_, true, &Request::is_large) == kLargeRequestsMax)
+      return;
+    requests_.push_back({idle_bucket(), is_large});
+    requests_.back().bucket->prefetch(prefix_ + run.first.name());
+    run.first.number++;
+    if (--run.count == 0) unrequested_.pop_front();
+  }
+}
+
+std::unique_ptr<Bucket> PieceReader::idle_bucket() {
+  if (idle_.empty()) return open_();
+  std::unique_ptr<Bucket> bucket = std::move(idle_.back());
+  idle_.pop_back();
+  return bucket;
+}
+
+}  // namespace cobnut::archive

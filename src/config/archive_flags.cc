@@ -1,0 +1,111 @@
+#include "config/archive_flags.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/numbers.h"
+#include "base/text.h"
+
+namespace cobnut {
+namespace {
+
+struct ArchiveFlagTaker {
+  // Returns an empty text if the flag is not there. No problem repeats a value, which may hold a
+  // password.
+  std::string value_of(const std::string& name) {
+    std::string value;
+    const size_t count = std::erase_if(flags, [&](const Flag& flag) {
+      if (flag.name == name) value = join(flag.values, " ");
+      return flag.name == name;
+    });
+    if (count > 0 && (value.empty() || value.starts_with("--"))) refuse(name, "needs a value");
+    if (count > 0) taken.push_back("--" + name);
+    return value;
+  }
+
+  bool has(const std::string& name) {
+    const size_t count = std::erase_if(flags, [&](const Flag& flag) {
+      if (flag.name == name && !flag.values.empty()) refuse(name, "takes no value");
+      return flag.name == name;
+    });
+    if (count > 0) taken.push_back("--" + name);
+    return count > 0;
+  }
+
+  std::optional<int64_t> number_of(const std::string& name, int64_t least) {
+    constexpr int64_t kNumberMax = 1'000'000'000;
+    const std::string text = value_of(name);
+    const int64_t number = parse_int(text).value_or(-1);
+    if (number >= least && number <= kNumberMax) return number;
+    if (!text.empty()) refuse(name, "needs a number from " + to_text(least) + " to 1000000000");
+    return std::nullopt;
+  }
+
+  // Refuses the flags that were taken since the last call, unless their condition holds.
+  void require(bool condition, const std::string& flag) {
+    if (!condition && !taken.empty())
+      problems.push_back(join(taken, ", ") + (taken.size() == 1 ? " needs " : " need ") + flag);
+    taken.clear();
+  }
+
+  void refuse(const std::string& name, const std::string& why) {
+    problems.push_back("--" + name + ": " + why);
+  }
+
+  std::vector<Flag>& flags;
+  std::vector<std::string>& problems;
+  std::vector<std::string> taken = {};
+};
+
+RestoreFlags take_restore_flags(ArchiveFlagTaker taker, bool restores) {
+  if (std::ranges::count(taker.flags, "match", &Flag::name) > 1 ||
+      std::ranges::any_of(taker.flags, [](const Flag& flag) {
+        return flag.name == "match" && flag.values.size() > 1;
+      }))
+    taker.refuse("match", "takes one pattern, which needs quotes in a shell");
+  RestoreFlags taken;
+  taken.until = taker.value_of("until");
+  taken.history = taker.value_of("history");
+  taken.shard = taker.value_of("shard");
+  taken.is_exact = taker.has("exact");
+  taken.as = taker.value_of("as");
+  taken.into = taker.value_of("into");
+  taker.require(restores, "--restore");
+  if (!taken.as.empty() && taken.as != "copy" && taken.as != "successor")
+    taker.refuse("as", "must be copy or successor");
+  if (!taken.as.empty() && !taken.into.empty())
+    taker.refuse("as", "is for a restore into --dir, and not for --into");
+  taken.match = taker.value_of("match");
+  taken.db = taker.number_of("db", 0);
+  taken.rate = taker.number_of("rate", 1).value_or(taken.rate);
+  taken.replaces = taker.has("replace");
+  taken.keeps_expired = taker.has("keep-expired");
+  taken.is_dry = taker.has("dry-run");
+  taker.require(!taken.into.empty(), "--into");
+  return taken;
+}
+
+}  // namespace
+
+void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoader& loader) {
+  using enum CommandLine::Action;
+  const std::pair<std::string, CommandLine::Action> actions[] = {
+      {"list-archive", kListArchive}, {"verify-archive", kVerifyArchive}, {"restore", kRestore}};
+  ArchiveFlagTaker taker{flags, loader.problems};
+  line.restore = take_restore_flags(taker, std::ranges::count(flags, "restore", &Flag::name) > 0);
+  for (const auto& [name, action] : actions) {
+    const auto given = std::ranges::find(flags, name, &Flag::name);
+    if (given != flags.end() && given->values.size() > 1)
+      taker.refuse(name, "takes one URL; a configuration file comes first");
+    const std::string url = taker.value_of(name);
+    if (url.empty()) continue;
+    if (std::exchange(line.action, action) != kRun) {
+      loader.problems.emplace_back(
+          "use only one of --list-archive, --verify-archive, --restore and --check-config");
+    }
+    flags.push_back({"archive-url", {url.find("://") == Bytes::npos ? loader.path(url) : url}});
+    flags.push_back({"appendonly", {"yes"}});
+  }
+}
+
+}  // namespace cobnut

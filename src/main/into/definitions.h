@@ -1,0 +1,33 @@
+// Copies what FLUSHALL or FUNCTION FLUSH drops beside keys: libraries of functions, and the
+// definitions of search indexes. An index that exists is never replaced. Main thread.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "config/flags.h"
+#include "main/into/source_server.h"
+#include "main/into/tally.h"
+#include "main/into/target.h"
+
+namespace cobnut::into {
+
+class DefinitionCopy {
+ public:
+  DefinitionCopy(Target& target, const RestoreFlags& flags, Tally& tally)
+      : target_(target), flags_(flags), tally_(tally) {}
+
+  Status copy(SourceServer& source);
+
+ private:
+  Status copy_library(const std::string& name, const std::string& code);
+  Status copy_index(const std::vector<Answer>& commands);
+
+  Target& target_;
+  const RestoreFlags& flags_;
+  Tally& tally_;
+  // Each shard of a cluster has the same definitions, and only the first one's count.
+  std::set<std::string> seen_libraries_, seen_indexes_;
+};
+
+}  // namespace cobnut::into

@@ -1,0 +1,38 @@
+// A connection that sends pipelines of requests, and returns replies that own their text. Its calls
+// block. Owner: one thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "peer/blocking_link.h"
+
+namespace cobnut::into {
+
+using Words = std::vector<std::string>;
+
+struct Answer {
+  ParsedReply::Kind kind = ParsedReply::Kind::kNull;
+  std::string text = {};
+  int64_t integer = 0;
+  std::vector<Answer> elements = {};
+
+  bool is_error() const { return kind == ParsedReply::Kind::kError; }
+  bool is_error(Bytes beginning) const { return is_error() && text.starts_with(beginning); }
+  // Returns the text that follows `name` in an array of names and values, or an empty one.
+  std::string field(Bytes name) const;
+};
+
+class Link : public BlockingLink {
+ public:
+  Link() : BlockingLink([] { return false; }) {}
+
+  void add(const Words& words);
+  // Sends the added requests, and reads so many replies. Nothing: the link has broken.
+  std::optional<std::vector<Answer>> read_answers(size_t count);
+  std::optional<Answer> call(const Words& words);
+};
+
+}  // namespace cobnut::into

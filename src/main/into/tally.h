@@ -1,0 +1,42 @@
+// Tally counts what --into has done with each key, by prefix. Main thread, except for restored().
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "base/bytes.h"
+
+namespace cobnut::into {
+
+enum class Fate : uint8_t {
+  kAdded,
+  kReplaced,
+  kPresent,  // The target has the key, so it stays as it is.
+  kStored,   // At the target the key belongs to a map with a store.
+  kExpired,
+  kFates,
+};
+
+class Tally {
+ public:
+  void add(Bytes key, Fate fate);
+  uint64_t count(Fate fate) const { return all_[static_cast<size_t>(fate)]; }
+  uint64_t restored() const { return restored_.load(); }
+
+  std::string table() const;  // It has a line for each of the most frequent prefixes.
+  std::string summary(bool is_dry) const;
+
+  uint64_t functions = 0, indexes = 0;  // so many libraries and indexes are restored
+
+ private:
+  using Counts = std::array<uint64_t, static_cast<size_t>(Fate::kFates)>;
+
+  Counts all_{};
+  std::map<std::string, Counts> by_prefix_;
+  std::atomic<uint64_t> restored_{0};
+};
+
+}  // namespace cobnut::into

@@ -1,0 +1,67 @@
+#include "main/into/target_url.h"
+
+#include <charconv>
+
+#include "base/numbers.h"
+#include "base/text.h"
+
+namespace cobnut::into {
+namespace {
+
+// A percent sign without two hexadecimal digits stands for itself.
+std::string percent_decoded(Bytes text) {
+  std::string decoded;
+  while (!text.empty()) {
+    uint8_t byte = 0;
+    const bool is_escape =
+        text[0] == '%' && text.size() >= 3 &&
+        std::from_chars(&text[1], text.data() + 3, byte, 16).ptr == text.data() + 3;
+    decoded += is_escape ? static_cast<char>(byte) : text[0];
+    text.remove_prefix(is_escape ? 3 : 1);
+  }
+  return decoded;
+}
+
+}  // namespace
+
+std::string Address::text() const {
+  const std::string shown = printable(host);
+  return (host.find(':') == std::string::npos ? shown : "[" + shown + "]") + ":" + to_text(port);
+}
+
+std::optional<Address> Address::parse(Bytes text) {
+  const size_t colon = text.rfind(':');
+  if (colon == Bytes::npos) return std::nullopt;
+  const int64_t port = parse_int(text.substr(colon + 1)).value_or(0);
+  Bytes host = text.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (port <= 0 || port > UINT16_MAX) return std::nullopt;
+  return Address{std::string(host), port};
+}
+
+Result<TargetUrl> TargetUrl::parse(Bytes text) {
+  const Error wrong{"--into needs a URL such as redis://host:6379 or rediss://user:password@host"};
+  TargetUrl url;
+  url.has_tls = text.starts_with("rediss://");
+  if (!url.has_tls && !text.starts_with("redis://")) return wrong;
+  text.remove_prefix(text.find("//") + 2);
+  if (const size_t at = text.rfind('@'); at != Bytes::npos) {
+    const Bytes login = text.substr(0, at);
+    const size_t colon = login.find(':');
+    if (colon != Bytes::npos) url.user = percent_decoded(login.substr(0, colon));
+    url.password = percent_decoded(colon == Bytes::npos ? login : login.substr(colon + 1));
+    text.remove_prefix(at + 1);
+  }
+  if (text.ends_with('/')) text.remove_suffix(1);
+  if (text.find_first_of("/?") != Bytes::npos)
+    return Error{
+        "the URL of --into names no database, since each key returns to its own: see --db"};
+  const bool has_port = text.find(':') != Bytes::npos && !text.ends_with(']');
+  const std::optional<Address> address =
+      Address::parse(std::string(text) + (has_port ? "" : ":6379"));
+  if (!address || address->host.empty()) return wrong;
+  url.address = *address;
+  return url;
+}
+
+}  // namespace cobnut::into

@@ -1,0 +1,32 @@
+// The argument of --into: redis://[[user]:password@]host[:port], or rediss:// for TLS. Pure.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace cobnut::into {
+
+struct Address {
+  std::string host;
+  int64_t port = 0;
+
+  auto operator<=>(const Address&) const = default;
+  std::string text() const;
+  // Parses "host:port". An IPv6 address may stand in brackets, or without them as in MOVED.
+  static std::optional<Address> parse(Bytes text);
+};
+
+struct TargetUrl {
+  Address address;
+  bool has_tls = false;
+  std::string user, password;
+
+  static Result<TargetUrl> parse(Bytes text);  // An error does not repeat the text.
+};
+
+}  // namespace cobnut::into
