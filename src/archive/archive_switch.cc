@@ -46,6 +46,11 @@ Status ArchiveSwitch::start() {
   const bool is_snapshot = !std::exchange(is_started_, true) && log_.is_snapshot();
   if (present != nullptr) RETURN_IF_ERROR(present->start(is_snapshot));
   publish_store_rights();
+  if (store_rights() == StoreRights::kNone) {
+    log::warning("archive", "%s", kCopyWritesNoStore);
+  } else if (const ArchiveStats now = stats(); now.state == ArchiveState::kCopy) {
+    log::warning("archive", "%s", now.error.c_str());
+  }
   return Ok{};
 }
 

@@ -14,8 +14,8 @@ namespace cobnut::archive {
 std::string utc_text(int64_t ms);  // It returns a text such as 2027-01-05T14:02:10.123Z.
 
 // Parses "2027-01-05 14:02[:10[.123]]", which may have a T in place of the blank. A zone may
-// follow: "Z", "UTC", "GMT" or "+02:00". Without a zone the time is local, and is refused if daylight
-// saving skips or repeats it.
+// follow: "Z", "UTC", "GMT" or "+02:00". Without a zone the time is local, and is refused if
+// daylight saving skips or repeats it.
 std::optional<int64_t> parse_time(Bytes text);
 
 // Parses a text such as "10m ago", "10 minutes ago" or "1h30m ago", and returns that time.

@@ -66,7 +66,7 @@ Status Pruner::pass(const Retention& retention) {
     return Ok{};
   }
   health_.timeline.note_catalog(std::move(pruned->catalog));
-  auto damaged = scrub(bucket, pruned->kept, scrubbed_ms_, retention.now_ms, retention.keep_ms);
+  auto damaged = scrub(bucket, pruned->complete, scrubbed_ms_, retention.now_ms, retention.keep_ms);
   RETURN_IF_ERROR(damaged);
   scrubbed_ms_ = retention.now_ms;
   for (const DamagedPiece& piece : *damaged) {

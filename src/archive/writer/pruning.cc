@@ -120,16 +120,17 @@ struct PruningPass {
     });
   }
 
-  // The bases have gone before, so no listed span ever lacks a piece. Returns the pieces that stay.
-  PieceSet remove_pieces(const PieceSet& listed) {
+  // The bases have gone before, so no listed span ever lacks a piece. Returns the pieces that
+  // stay, except for the unfinished ones.
+  PieceSet remove_pieces(const PieceSet& listed, const PieceSet& unfinished) {
     PieceSet kept;
     for (const auto& [first, end] : listed.ranges()) {
       ASSERT(is_history_name(first.series.history));  // Foreign objects are never deleted (L7).
       for (PieceId id = first; id.number < end; id.number++) {
-        if (needed.contains(id)) {
-          kept.add(PieceRun{id, 1});
-        } else {
+        if (!needed.contains(id)) {
           remove(id.name());
+        } else if (!unfinished.contains(id)) {
+          kept.add(PieceRun{id, 1});
         }
       }
     }
@@ -170,8 +171,11 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
   Result<Base> base = *object ? decode_base(name, **object) : missing(name);
   if (!base.ok()) return Pruned{base.error()};
   const std::optional<PieceId> lost = pieces.first_missing(*base, *history);
-  return Pruned{.own_damage = lost ? missing(lost->name()).message : "",
-                .of_newest_point = pieces_from(*base, *history)};
+  Pruned checked{.own_damage = lost ? missing(lost->name()).message : "",
+                 .of_newest_point = pieces_from(*base, *history)};
+  checked.unfinished.add_from({{history->name, Series::Kind::kStream}, history->stream_pieces + 1});
+  checked.unfinished.add_from({{history->name, Series::Kind::kBase}, base->next_base_piece});
+  return checked;
 }
 
 // Returns the server of the newest history that began after the last change of `own`, and is none
@@ -200,7 +204,7 @@ Result<Pruned> prune(Bucket& bucket, const std::string& own, const Retention& re
   for (const auto& [name, history] : catalog->histories) {
     RETURN_IF_ERROR(pass.trim(history));
   }
-  pruned->kept = pass.remove_pieces(pieces->all);
+  pruned->complete = pass.remove_pieces(pieces->all, pruned->unfinished);
   pruned->refusal = pass.refusal;
   pruned->other_master = find_other_master(*catalog, *catalog->find(own));
   for (const BaseId& id : pass.deleted_bases) catalog->histories[id.history].bases.erase(id);

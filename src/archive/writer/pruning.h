@@ -18,7 +18,8 @@ struct Pruned {
   std::string other_master = {};
   std::string refusal = {};  // It says why the bucket has not deleted something, or it is empty.
   Catalog catalog = {};      // It lacks the bases that the pass has deleted.
-  PieceSet kept = {};
+  PieceSet complete = {};    // These pieces stay, and the caller has finished sending them.
+  PieceSet unfinished = {};  // Some services list these pieces before they are complete.
   PieceSet of_newest_point = {};  // The newest point of the caller's history needs these pieces.
 };
 

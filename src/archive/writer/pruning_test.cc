@@ -10,16 +10,22 @@
 namespace cobnut::archive {
 namespace {
 
-TEST_CASE("pruning keeps what a point within archive-keep needs") {
+struct PruningTest {
+  template <typename Id>
+  bool has(const Id& id) const {
+    return archive.objects.contains(id.name());
+  }
+  void prune_at(const History& own, int64_t now_ms, int64_t keep_ms = 1000) {
+    CHECK(prune(archive, own.name, {now_ms, keep_ms})->own_damage.empty());
+    CHECK(!list_archive(archive)->has_problems);
+  }
+
   testing::TestArchive archive;
   History first = archive.add_history(100, 300);
   const PieceId old = archive.add_base(first, 200);
-  const auto has = [&](const auto& id) { return archive.objects.contains(id.name()); };
-  const auto prune_at = [&](const History& own, int64_t now_ms, int64_t keep_ms = 1000) {
-    CHECK(prune(archive, own.name, {now_ms, keep_ms})->own_damage.empty());
-    CHECK(!list_archive(archive)->has_problems);
-  };
+};
 
+TEST_CASE_FIXTURE(PruningTest, "pruning keeps what a point within archive-keep needs") {
   SUBCASE("a base goes when the next one is old enough") {
     prune_at(first, 1199);
     CHECK(has(BaseId{first.name, 1, 100}));
@@ -57,23 +63,6 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     CHECK(prune(archive, first.name, {1100, 1000})->other_master == "drill:6379");
     CHECK(prune(archive, copy.name, {1100, 1000})->other_master.empty());
   }
-  SUBCASE("a shorter archive-keep reaches the ancestors only by an order") {
-    first.end_reason = EndReason::kStopped;
-    archive.publish(first);
-    const History second = archive.add_history(400, 500, &first);
-    prune_at(second, 1100, 1);
-    CHECK(has(BaseId{first.name, 1, 100}));
-    CHECK(prune(archive, second.name, {1100, 1, true}).ok());
-    CHECK(!has(VersionId{first.name, 1}));
-  }
-  SUBCASE("an ancestor stays as long as another line that continues it asks") {
-    History production = archive.add_history(400, 500, &first);
-    production.keep_ms = 9000;
-    archive.publish(production);
-    const History copy = archive.add_history(410, 500, &first);
-    CHECK(prune(archive, copy.name, {5000, 1, true}).ok());
-    CHECK(has(BaseId{first.name, 1, 100}));
-  }
   SUBCASE("a refused deletion stops no other, and its base stays whole") {
     History other = archive.add_history(400, 500);
     archive.add_base(other, 450);
@@ -91,11 +80,38 @@ TEST_CASE("pruning keeps what a point within archive-keep needs") {
     prune_at(first, 9000);
     CHECK(has(PieceId{{late->name}, 1}));
   }
+  SUBCASE("a piece that may still be arriving is not offered for verification") {
+    const PieceId arriving{{first.name}, first.stream_pieces + 1};
+    archive.objects[arriving.name()] = "half";
+    Result<Pruned> pruned = prune(archive, first.name, {9000, 1000});
+    CHECK(
+        (has(arriving) && !pruned->complete.contains(arriving) && pruned->complete.contains(old)));
+  }
   SUBCASE("nothing goes if the newest point is damaged") {
     archive.objects.erase(old.name());
     archive.removals_left = 0;
     CHECK(prune(archive, first.name, {9000, 1000})->own_damage.find(old.name()) !=
           std::string::npos);
+  }
+}
+
+TEST_CASE_FIXTURE(PruningTest, "a history stays as long as any of its writers asks") {
+  SUBCASE("a shorter archive-keep reaches the ancestors only by an order") {
+    first.end_reason = EndReason::kStopped;
+    archive.publish(first);
+    const History second = archive.add_history(400, 500, &first);
+    prune_at(second, 1100, 1);
+    CHECK(has(BaseId{first.name, 1, 100}));
+    CHECK(prune(archive, second.name, {1100, 1, true}).ok());
+    CHECK(!has(VersionId{first.name, 1}));
+  }
+  SUBCASE("an ancestor stays as long as another line that continues it asks") {
+    History production = archive.add_history(400, 500, &first);
+    production.keep_ms = 9000;
+    archive.publish(production);
+    const History copy = archive.add_history(410, 500, &first);
+    CHECK(prune(archive, copy.name, {5000, 1, true}).ok());
+    CHECK(has(BaseId{first.name, 1, 100}));
   }
 }
 

@@ -43,12 +43,12 @@ export function showArchive(section, archive, now) {
   subtitle(section, archive.state);
   if (archive.state === "off") return fill(section, note("There is no archive: archive-url is not set."));
   const spans = [...archive.spans].sort((a, b) => a.from - b.from);
-  if (spans.length === 0) return fill(section, note(archive.error || "Only the master that archives shows its points."));
+  if (spans.length === 0) return fill(section, note(archive.error || "Only a master that archives shows its points."));
   const gaps = gapsBetween(spans);
   const flushes = [...archive.flushes].sort((a, b) => b.time - a.time);
   subtitle(section, `${archive.state}; from ${dated(spans[0].from)}, with ${format.amount(gaps.length, "gap")}`);
   const columns = [
-    {title: "flush", classes: "text", cell: ({time}) => dated(time)},
+    {title: "flush", classes: "", cell: ({time}) => dated(time)},
     {title: "database", classes: "faint extra", cell: ({db}) => db === null ? "all" : String(db)},
     {title: "to undo it, run this, and then again without --dry-run", classes: "wraps",
      cell: (flush) => undoing(flush, archive)},

@@ -71,7 +71,7 @@ export class DiskView extends PlotsView {
   constructor(root) {
     super(root, ["aof"]);
     this.tier = root.appendChild(panel("Tier", "tier"));
-    this.archive = root.appendChild(panel("Archive", "wide archive"));
+    this.archive = root.appendChild(panel("Archive", "wide single archive"));
   }
 
   async refresh() {

@@ -1,5 +1,6 @@
 // Finds the credentials for S3, and renews temporary ones. The first source that is configured
-// counts, even if it fails. A shared file that does not exist is not configured. Only a build with S3 has it. One thread.
+// counts, even if it fails. A shared file that does not exist is not configured. Only a build with
+// S3 has it. One thread.
 #pragma once
 
 #include <cstdint>

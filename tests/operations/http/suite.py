@@ -12,8 +12,8 @@ from tests.harness.fixtures.http import HttpFixture
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import (archive_panel, browser_cluster, browser_health, browser_keys, client_loads, cluster_view, console, details,
-               exporter, flushes, health, keys, log, maps, memory_limits, port, prefixes, readiness, settings)
+from . import (archive_panel, browser_cluster, browser_health, browser_keys, client_loads, cluster_view, console,
+               details, exporter, flushes, health, keys, log, maps, memory_limits, port, prefixes, readiness, settings)
 
 SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.limits, port.probes, port.console_data,
                    port.paths, maps.map_figures, details.plotted_series, details.settings_and_schemas, log.log_figures,

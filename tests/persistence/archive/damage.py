@@ -97,8 +97,10 @@ def test_earlier_base(fixture: ArchiveFixture) -> None:
     node.terminate()
     node.kill()
     newest = max((fixture.url / "bases").iterdir())
-    for spoil in (lambda: newest.write_bytes(b"cobnut"), newest.unlink):
-        spoil()
+    for content in (b"cobnut", None):
+        newest.unlink()
+        if content is not None:
+            newest.write_bytes(content)
         run = fixture.try_restore()
         assert run.returncode == 0 and newest.name in run.stderr, run
         assert_same(state_of(fixture.target), wanted, run)

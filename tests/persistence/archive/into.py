@@ -40,7 +40,8 @@ def try_into(fixture: ArchiveFixture, source: object, target: Server | str, *fla
 
 def counts_of(done: subprocess.CompletedProcess[str]) -> dict[str, int]:
     assert done.returncode == 0, done
-    return {name: int(count) for name, count in re.findall(r"([\w-]+)=(\d+)", done.stdout.splitlines()[-1]) if int(count)}
+    summary = done.stdout.splitlines()[-1]
+    return {name: int(count) for name, count in re.findall(r"([\w-]+)=(\d+)", summary) if int(count)}
 
 
 def into(fixture: ArchiveFixture, target: Server | str, *flags: object) -> dict[str, int]:
@@ -142,9 +143,10 @@ def test_into_from_backup_and_dump(fixture: ArchiveFixture) -> None:
     node.order("BACKUP", "now")
     backup = pathlib.Path(node.folder, "backups", "now")
     flush, = list_archive(fixture.binary, backup).flushes
-    for source, *flags in ([backup, "--until", flush.point], [backup, "--until", time_ms], [f"{node.folder}/dump.rdb"]):
+    for source, flags in ((backup, f"--until {flush.point}"), (backup, f"--until {time_ms}"),
+                          (pathlib.Path(node.folder, "dump.rdb"), "")):
         other.order("FLUSHALL")
-        counts_of(try_into(fixture, source, other, *flags))
+        counts_of(try_into(fixture, source, other, *flags.split()))
         assert_same(state_of(other), wanted, source)
     done = run_tool(fixture.binary, "--restore", backup, "--until", flush.point, "--dir", fixture.target.folder)
     assert done.returncode == 0, done
@@ -184,6 +186,16 @@ def test_into_failures(fixture: ArchiveFixture) -> None:
     node.order("CONFIG", "SET", "maxmemory", 0)
     into(fixture, url)
     assert digests([node]) == digests([source])
+
+
+def test_into_wrong_flags(fixture: ArchiveFixture) -> None:
+    """a flag that would have no effect is refused"""
+    for flags, cause in (("--dry-run", "needs --into"), ("--match a --replace", "need --into"),
+                         ("--into redis://x --as copy", "--as"), ("--as owner", "copy or successor"),
+                         ("--into redis://x --match a b", "one pattern"), ("--into redis://x --rate 0", "--rate"),
+                         ("--into redis://x --replace=no", "takes no value")):
+        done = run_tool(fixture.binary, "--restore", fixture.url, *flags.split())
+        assert done.returncode == 1 and cause in done.stderr, done
 
 
 def test_into_tls(fixture: ArchiveFixture) -> None:

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import random
+from collections.abc import Sequence
 
 from tests.harness import HOST, Server, until
 from tests.harness.archive import archive_info, await_archive, await_archived, restore, run_tool, try_restore
@@ -25,11 +26,11 @@ def database_of(fixture: ArchiveFixture, kind: str) -> Database:
     return KINDS[kind](fixture.folder, fixture.endings)
 
 
-def start_restored(fixture: ArchiveFixture, like: LogNode, flags: list[object], *restore_flags: object) -> LogNode:
+def start_restored(fixture: ArchiveFixture, like: LogNode, flags: Sequence[str], *restore_flags: object) -> LogNode:
     """It has the maps of `like`."""
     node = fixture.spare()
     restore(fixture.binary, fixture.url, node.folder, *restore_flags)
-    node.flags = [*node.flags, *map(str, flags)]
+    node.flags = [*node.flags, *flags]
     node.restart(node.kill, like.maps).close()
     return node
 
@@ -97,7 +98,7 @@ def test_copy_of_a_cluster_node(fixture: ArchiveFixture) -> None:
     production.order("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
     await_archived(production)
     check_writes(production, database, "first")
-    copy = start_restored(fixture, production, [*CLUSTER])
+    copy = start_restored(fixture, production, CLUSTER)
 
     def is_copy() -> bool:
         production.order("SET", "m:1", "production")
@@ -121,7 +122,7 @@ def test_copy_beside_restart(fixture: ArchiveFixture) -> None:
     maps = map_of(database.fields(), BEHIND)
     production = fixture.archiving(maps=maps)
     check_writes(production, database, "first")
-    copy = start_restored(fixture, production, [*fixture.archive_flags])
+    copy = start_restored(fixture, production, fixture.archive_flags)
     staging = fixture.logged(*fixture.archive_flags, maps=maps)
     for other in (copy, staging):
         other.await_store(state="fenced")
@@ -144,7 +145,7 @@ def test_real_loss(fixture: ArchiveFixture) -> None:
     check_writes(production, database, "first")
     parent = await_archived(production)
     production.kill()
-    heir = start_restored(fixture, production, [*fixture.archive_flags])
+    heir = start_restored(fixture, production, fixture.archive_flags)
     assert heir.ask("GET", "m:1") == b"first"
     check_writes(heir, database, "second")
     assert heir.ask("MAP.EVICT", "m:1") == 1
@@ -162,9 +163,9 @@ def test_decided_by_the_restore(fixture: ArchiveFixture) -> None:
     production = fixture.archiving()
     assert "seems to be alive" in try_restore(fixture.binary, fixture.url, fixture.spare().folder).stderr
     production.pause()
-    copy = start_restored(fixture, production, [*fixture.archive_flags], "--as", "copy")
+    copy = start_restored(fixture, production, fixture.archive_flags, "--as", "copy")
     assert restored_as(copy) == archive_info(copy)["state"] == "copy"
-    heir = start_restored(fixture, production, [*fixture.archive_flags], "--as", "successor")
+    heir = start_restored(fixture, production, fixture.archive_flags, "--as", "successor")
     await_archived(heir)
     assert not restored_as(heir) and "may still write" not in heir.log()
     production.kill()
@@ -193,7 +194,7 @@ def drills(fixture: ArchiveFixture, seed: int) -> None:
     history, time_ms = await_archived(group.master()), fixture.tick()
     template = fixture.spare()
     template.maps = maps
-    others = [start_restored(fixture, template, [*dice.choice([[], fixture.archive_flags])]) for _ in range(2)]
+    others = [start_restored(fixture, template, []), start_restored(fixture, template, fixture.archive_flags)]
     others.append(fixture.logged(*fixture.archive_flags, "--archive-keep", "1s", maps=maps))
     for other in others:
         other.await_store(state="fenced")

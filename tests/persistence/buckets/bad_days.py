@@ -98,8 +98,8 @@ def test_throttled_restore(fixture: Fixture) -> None:
         wanted = make_pieces(server, 32)
     lock, together = threading.Lock(), threading.Barrier(4)
     reads: list[str] = []
-    refusals = [Reply(503, headers={"Retry-After": "1"}), error(400, "ThrottlingException"), error(200, "InternalError"),
-                *[error(503, "SlowDown")] * 4]
+    refusals = [Reply(503, headers={"Retry-After": "1"}), error(400, "ThrottlingException"),
+                error(200, "InternalError"), *[error(503, "SlowDown")] * 4]
     attempts = together.parties + len(refusals)
     s3.rule = throttle
     check_restore(fixture, s3, wanted)
@@ -109,8 +109,8 @@ def test_throttled_restore(fixture: Fixture) -> None:
 def test_encryption_headers(fixture: Fixture) -> None:
     """a bucket whose policy demands a KMS key takes the uploads with archive-encryption"""
     def demand_key(request: Request) -> Reply | None:
-        asked = [request.headers.get(f"x-amz-server-side-encryption{more}") for more in ("", "-aws-kms-key-id")]
-        return None if asked == (["aws:kms", key] if request.method == "PUT" else [None, None]) else Reply(403)
+        asked = [request.headers.get(f"x-amz-server-side-encryption{more}", "") for more in ("", "-aws-kms-key-id")]
+        return None if asked == (["aws:kms", key] if request.method == "PUT" else ["", ""]) else Reply(403)
 
     s3, key = RuledS3(fixture), "arn:aws:kms:eu-west-1:1:key/a-b"
     s3.rule = demand_key
@@ -132,7 +132,8 @@ def test_first_base_resumes(fixture: Fixture) -> None:
             return Reply(503) if len(pieces) > 2 else None
         return None
 
-    s3, pieces = RuledS3(fixture), []
+    s3 = RuledS3(fixture)
+    pieces: list[str] = []
     with fixture.running(["--appendonly", "yes", "--dir", fixture.folder]) as server:
         for number in range(4):
             server.order("SET", number, os.urandom(8 << 20))

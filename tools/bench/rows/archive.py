@@ -9,14 +9,16 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from tests.harness import programs
+from tests.harness import Fixture, programs
 from tests.harness.archive import archive_info, await_archived, restore
+from tests.harness.s3 import BUCKET, KEYS
+from tests.harness.s3_mocks import MockS3, Reply, Request
 
 from ..clients import load
 from ..clients.load import SERVER_CORE, R
 from ..compare.run import VALUE_BYTES, Run
 from ..kinds import Metered, cpu_ns_of, key
-from ..report.figures import NONE, Figure, Result, Table, at_most
+from ..report.figures import NONE, Figure, Result, Table, at_least, at_most
 
 PAGE = "docs/benchmarks/archive.md"
 LOGGED = ["--appendonly", "yes"]
@@ -24,7 +26,8 @@ SET = ["SET", f"key:{R}", (R * 5).ljust(VALUE_BYTES, "x")]  # equal values would
 PIPELINE = 16
 MB = 1_000_000
 POLL_SECONDS = 0.005
-SPARE_SECONDS, CPU_RATIO, RESTORE_MB, TENFOLD_RATIO = 3, 1.10, 100, 12  # the musts
+LATENCY_SECONDS = 0.03
+SPARE_SECONDS, CPU_RATIO, RESTORE_MB, TENFOLD_RATIO, SPEEDUP = 3, 1.10, 150, 12, 8  # the musts
 
 
 @contextlib.contextmanager
@@ -137,7 +140,39 @@ def restores(run: Run) -> Result:
     figures = [small, large, Figure(f"one value of {huge_bytes // MB} MB", restore_of(run, 1, huge_bytes))]
     targets = [Figure(f"peak MB, {figure.case}", figure.values[1:], at_most(RESTORE_MB)) for figure in figures]
     targets.append(Figure("time of ten times the data", [large.values[0] / small.values[0]], at_most(TENFOLD_RATIO)))
-    return Result(Table("", "a restore", figures, ["seconds", "peak MB, with its child"]), targets)
+    return Result(Table("", "a restore", figures, ["seconds", "peak MB, with its children"]), targets)
 
 
-ROWS: dict[str, Callable[[Run], Result]] = {"archive_loss": loss, "archive_cpu": cpu, "archive_restore": restores}
+class DistantS3(MockS3):
+    latency_seconds = 0.0
+
+    def take(self, request: Request) -> Reply:
+        time.sleep(self.latency_seconds)
+        return super().take(request)
+
+
+def latency(run: Run) -> Result:
+    """A quiet server sends a small piece in each interval. One request at a time takes their sum of latencies."""
+    pieces, url = max(run.keys // 500, 20), f"s3://{BUCKET}/shop"
+    with tempfile.TemporaryDirectory(prefix="cobnut-latency-") as folder:
+        fixture = Fixture(run.ours.program, folder)
+        with fixture.endings:
+            s3 = DistantS3(fixture)
+            s3.page_keys, endpoint = 1000, ["--archive-endpoint", s3.url]
+            flags = [*LOGGED, "--archive-url", url, *endpoint, "--archive-interval", "100ms"]
+            with fixture.running(flags, environment=KEYS) as server:
+                while sum("/stream-" in name for name in list(s3.objects)) < pieces:
+                    server.ask("INCR", "counter")
+                    time.sleep(4 * POLL_SECONDS)
+            s3.latency_seconds = LATENCY_SECONDS
+            began = time.monotonic()
+            restore(run.ours.program, url, f"{folder}/restored", *endpoint, environment=KEYS)
+            seconds = time.monotonic() - began
+    serial = pieces * LATENCY_SECONDS
+    table = Table("", "a restore, with 30 ms for each request", [Figure(f"{pieces:,} pieces", [seconds, serial])],
+                  ["seconds", "one request at a time, at least"])
+    return Result(table, [Figure("times as fast as that", [serial / seconds], at_least(SPEEDUP))])
+
+
+ROWS: dict[str, Callable[[Run], Result]] = {"archive_loss": loss, "archive_cpu": cpu, "archive_restore": restores,
+                                            "archive_latency": latency}

@@ -97,7 +97,8 @@ void LogWriter::finish_compaction() {
 }
 
 // Somebody may have deleted files. Then the compaction is invalid, and those before it are still
-// needed. A provisional file is not looked for: the sync of the compaction's end names it, or fails.
+// needed. A provisional file is not looked for: the sync of the compaction's end names it, or
+// fails.
 bool LogWriter::has_files(uint32_t from, const std::set<FileName>& marked) {
   const uint32_t last = newest_named();
   const auto is_there = [&](FileName name) {
