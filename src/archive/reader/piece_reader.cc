@@ -8,7 +8,7 @@ namespace {
 
 constexpr uint64_t kRequestsMax = 16;
 constexpr uint64_t kPiecesPerChildLeast = 8;  // A child process takes some milliseconds to start.
-constexpr int64_t kLargeRequestsMax = 4;      // Each of them may hold 9 MiB.
+constexpr int64_t kLargeRequestsMax = 3;      // Each of them may hold 9 MiB.
 
 }  // namespace
 
@@ -25,10 +25,11 @@ PieceReader::PieceReader(OpenBucket open, std::string shard, const std::vector<P
 
 Result<std::optional<std::string>> PieceReader::get(const PieceId& id) {
   request_ahead();
-  if (requests_.empty()) requests_.push_back({idle_bucket()});
-  idle_.push_back(std::move(requests_.front().bucket));
+  if (requests_.empty()) requests_.push_back({idle_bucket(true), true});
+  Request request = std::move(requests_.front());
   requests_.pop_front();
-  Result<std::optional<std::string>> object = idle_.back()->get(prefix_ + id.name());
+  Result<std::optional<std::string>> object = request.bucket->get(prefix_ + id.name());
+  (request.is_large ? idle_large_ : idle_small_).push_back(std::move(request.bucket));
   if (object.ok()) request_ahead();
   return object;
 }
@@ -39,17 +40,18 @@ void PieceReader::request_ahead() {
     const bool is_large = listed_.large.contains(run.first);
     if (is_large && std::ranges::count(requests_, true, &Request::is_large) == kLargeRequestsMax)
       return;
-    requests_.push_back({idle_bucket(), is_large});
+    requests_.push_back({idle_bucket(is_large), is_large});
     requests_.back().bucket->prefetch(prefix_ + run.first.name());
     run.first.number++;
     if (--run.count == 0) unrequested_.pop_front();
   }
 }
 
-std::unique_ptr<Bucket> PieceReader::idle_bucket() {
-  if (idle_.empty()) return open_();
-  std::unique_ptr<Bucket> bucket = std::move(idle_.back());
-  idle_.pop_back();
+std::unique_ptr<Bucket> PieceReader::idle_bucket(bool is_large) {
+  std::vector<std::unique_ptr<Bucket>>& idle = is_large ? idle_large_ : idle_small_;
+  if (idle.empty()) return open_();
+  std::unique_ptr<Bucket> bucket = std::move(idle.back());
+  idle.pop_back();
   return bucket;
 }
 

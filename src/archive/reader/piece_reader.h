@@ -33,7 +33,7 @@ class PieceReader {
   };
 
   void request_ahead();
-  std::unique_ptr<Bucket> idle_bucket();
+  std::unique_ptr<Bucket> idle_bucket(bool is_large);
 
   const OpenBucket open_;
   const std::string prefix_;
@@ -41,7 +41,8 @@ class PieceReader {
   std::deque<PieceRun> unrequested_;
   size_t requests_max_ = 1;
   std::deque<Request> requests_;
-  std::vector<std::unique_ptr<Bucket>> idle_;
+  // Large pieces have children of their own, so that only these few need much memory.
+  std::vector<std::unique_ptr<Bucket>> idle_small_, idle_large_;
 };
 
 }  // namespace cobnut::archive

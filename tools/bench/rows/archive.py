@@ -107,20 +107,25 @@ def cpu(run: Run) -> Result:
                   [Figure("with the archive, as a ratio", [own / without], at_most(CPU_RATIO))])
 
 
-def timed_restore(run: Run, url: str) -> tuple[float, float]:
-    """Its seconds, and the sum of the peaks of its processes in MB."""
-    peaks: dict[int, int] = {}
+def proportional_bytes(pid: int) -> int:
+    """A page that several processes share counts in part."""
+    return int(Path(f"/proc/{pid}/smaps_rollup").read_bytes().split(b"Pss:")[1].split()[0]) << 10
+
+
+def timed_restore(run: Run, url: str, *flags: str) -> tuple[float, float]:
+    """Its seconds, and the peak of all its processes in MB."""
+    peak = 0
     with tempfile.TemporaryDirectory(prefix="cobnut-restore-") as folder:
         began = time.monotonic()
-        process = programs.spawn([run.ours.program, "--restore", url, "--dir", "data"], f"{folder}/output", folder)
+        process = programs.spawn([run.ours.program, "--restore", url, "--dir", "data", *flags], f"{folder}/output",
+                                 folder, os.environ | KEYS)
         while process.poll() is None:
             with contextlib.suppress(OSError, IndexError):  # a process has just ended
-                for pid in family_of(process.pid):
-                    peaks[pid] = int(Path(f"/proc/{pid}/status").read_bytes().split(b"VmHWM:")[1].split()[0]) << 10
-            time.sleep(POLL_SECONDS)
+                peak = max(peak, sum(map(proportional_bytes, family_of(process.pid))))
+            time.sleep(4 * POLL_SECONDS)
         if process.returncode != 0:
             raise RuntimeError(f"the restore has failed: {Path(folder, 'output').read_text(encoding='utf-8')}")
-        return time.monotonic() - began, sum(peaks.values()) / MB
+        return time.monotonic() - began, peak / MB
 
 
 def restore_of(run: Run, count: int, value_bytes: int) -> list[float]:
@@ -165,13 +170,13 @@ def latency(run: Run) -> Result:
                     server.ask("INCR", "counter")
                     time.sleep(4 * POLL_SECONDS)
             s3.latency_seconds = LATENCY_SECONDS
-            began = time.monotonic()
-            restore(run.ours.program, url, f"{folder}/restored", *endpoint, environment=KEYS)
-            seconds = time.monotonic() - began
+            seconds, peak = timed_restore(run, url, *endpoint)
     serial = pieces * LATENCY_SECONDS
-    table = Table("", "a restore, with 30 ms for each request", [Figure(f"{pieces:,} pieces", [seconds, serial])],
-                  ["seconds", "one request at a time, at least"])
-    return Result(table, [Figure("times as fast as that", [serial / seconds], at_least(SPEEDUP))])
+    figure = Figure(f"{pieces:,} pieces", [seconds, serial, peak])
+    table = Table("", "a restore, with 30 ms for each request", [figure],
+                  ["seconds", "seconds of all requests in a row", "peak MB, with its children"])
+    return Result(table, [Figure("times as fast as requests in a row", [serial / seconds], at_least(SPEEDUP)),
+                          Figure("peak MB", [peak], at_most(RESTORE_MB))])
 
 
 ROWS: dict[str, Callable[[Run], Result]] = {"archive_loss": loss, "archive_cpu": cpu, "archive_restore": restores,
