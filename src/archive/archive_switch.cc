@@ -116,8 +116,8 @@ void ArchiveSwitch::end() {
 ArchiveStats ArchiveSwitch::stats() const {
   const std::shared_ptr<Archiver> present = archiver();
   ArchiveStats stats = present != nullptr ? present->stats() : ArchiveStats();
-  if (const std::optional<Origin> origin = standing_.origin())
-    stats.restored_as = origin->is_copy ? "copy" : "waiting";
+  if (standing_.origin())
+    stats.restored_as = store_rights() == StoreRights::kNone ? "copy" : "waiting";
   return stats;
 }
 

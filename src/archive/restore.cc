@@ -71,12 +71,12 @@ Result<std::unique_ptr<aof::LogDirectory>> open_unfinished(const std::string& di
 
 // If a base cannot be read, an earlier one and the stream after it give the same point.
 Result<int64_t> download_from_any_base(const RestoreRequest& request, Choice choice,
+                                       const std::string& original,
                                        const aof::LogDirectory& directory, FILE* progress) {
   const ListedHistory& history = *choice.history;
   const DownloadJob job{
       patient_buckets(request.place, progress), choice, directory,
-      records_of_restore(request.role, {false, choice.shard, history.name, request.place}),
-      progress};
+      records_of_restore(request.role, {false, original, history.name, request.place}), progress};
   std::string first_error;
   for (auto base = history.bases.find(*choice.base);; --base) {
     choice.base = &*base;
@@ -98,15 +98,17 @@ std::string shortfall(const Choice& choice, int64_t reached_ms) {
          utc_text(reached_ms) + ", which is " + seconds + " s earlier";
 }
 
-Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const RestoreRequest& request,
-                                FILE* progress) {
+// `original` is the shard that has the chosen slots now.
+Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const std::string& original,
+                                const RestoreRequest& request, FILE* progress) {
   const ListedHistory& history = *choice.history;
   if (choice.base == nullptr) return explain_lack_of_base(bucket, history);
   if (!history.problem.empty())
     fprintf(progress, "warning: %s; using the version before\n", history.problem.c_str());
   auto directory = open_unfinished(request.dir);
   RETURN_IF_ERROR(directory);
-  Result<int64_t> time_ms = download_from_any_base(request, choice, **directory, progress);
+  Result<int64_t> time_ms =
+      download_from_any_base(request, choice, original, **directory, progress);
   RETURN_IF_ERROR(time_ms);
   if (choice.time_ms != kNewestMs && *time_ms < choice.time_ms) {
     fprintf(progress, "warning: %s. Any later writes are missing\n",
@@ -140,7 +142,7 @@ void warn_of_archive(const Catalog& catalog, const Choice& choice, Role role, FI
           printable(owner->server).c_str(),
           role == Role::kSuccessor
               ? "Stop it before you start this successor"
-              : "If so, a server with these data is a copy, and writes to no store");
+              : "A server with these data will find that out. For a drill, add --as copy");
 }
 
 // Returns the catalogs once they reach the wanted time. A living master's next sign brings that.
@@ -174,9 +176,11 @@ Result<Restored> restore(const RestoreRequest& request, FILE* progress) {
   RETURN_IF_ERROR(catalogs);
   Result<Choice> choice = choose(*catalogs, request.wish, request.now_ms);
   RETURN_IF_ERROR(choice);
-  warn_of_archive(catalogs->at(choice->shard), *choice, request.role, progress);
+  const std::string original = shard_of_original(
+      *catalogs, choice->shard, choice->history->slots_at(choice->time_ms), wall_clock_ms());
+  warn_of_archive(catalogs->at(original), *choice, request.role, progress);
   ShardBucket its_bucket(*bucket, choice->shard);
-  Result<Restored> restored = restore_choice(its_bucket, *choice, request, progress);
+  Result<Restored> restored = restore_choice(its_bucket, *choice, original, request, progress);
   if (restored.ok() || choice->shard.empty()) return restored;
   return Error{"in " + shard_prefix(choice->shard) + ": " + restored.error()};
 }

@@ -75,6 +75,8 @@ RestoreFlags take_restore_flags(ArchiveFlagTaker taker, bool restores) {
     taker.refuse("as", "must be copy or successor");
   if (!taken.as.empty() && !taken.into.empty())
     taker.refuse("as", "is for a restore into --dir, and not for --into");
+  if (!taken.into.empty() && std::ranges::count(taker.flags, "dir", &Flag::name) > 0)
+    taker.refuse("dir", "has no effect with --into, whose files go into TMPDIR");
   taken.match = taker.value_of("match");
   taken.db = taker.number_of("db", 0);
   taken.rate = taker.number_of("rate", 1).value_or(taken.rate);

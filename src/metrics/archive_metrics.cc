@@ -41,7 +41,8 @@ constexpr Metric kArchiveMetrics[] = {
     {"Persistence", "archive_error", kInfo, archive_error,
      "why the archive is failing or unused, or empty"},
     {"Persistence", "restored_as", kInfo, restored_as,
-     "waiting or copy; only if the data are restored, and have not succeeded their original"},
+     "waiting (restored, and the original may be alive) or copy (it writes to no store); other "
+     "servers lack it"},
     {"Persistence", "archive_age_seconds", kGauge, of_archive<&ArchiveStats::age_s>,
      "the age of the newest restorable point; 0 if the archive has every change, and on standby"},
     {"Persistence", "archive_interval_seconds", kGauge, of_archive<&ArchiveStats::interval_s>,

@@ -28,6 +28,7 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
   stats.cluster_enabled = true;
   stats.failover = FailoverStats{};
   stats.archive.state = ArchiveState::kOk;
+  stats.archive.restored_as = "copy";
   stats.stop_left_ms = 0;  // and one while the server stops
   const std::string all = info_text(stats, info_sections({}));
   for (const Metric& metric : metric_table()) {

@@ -19,12 +19,12 @@ class Effects;
 // configuration must not lock production out (L10).
 enum class StoreRights : uint8_t {
   kUnknown,    // For a moment it is like kFreeNames, but clients wait instead of getting errors.
-  kNone,       // The data are a restored copy, which only reads its stores.
+  kNone,       // The server is a copy that only reads its stores.
   kFreeNames,  // A writer takes its name only if that is free at its first attempt.
   kAll,
 };
 constexpr char kCopyWritesNoStore[] =
-    "this server is a restored copy, and only reads its stores. If it replaces the original, send "
+    "this server is a copy, and only reads its stores. If it replaces the original, send "
     "ARCHIVE AS SUCCESSOR";
 
 // What a master knows of its archive. The times are Unix time.

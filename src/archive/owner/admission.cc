@@ -1,11 +1,12 @@
 #include "archive/owner/admission.h"
 
 #include <algorithm>
+#include <set>
 
-#include "archive/shard_bucket.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "server_state/cluster.h"
 #include "server_state/server.h"
 
 namespace cobnut::archive {
@@ -21,6 +22,13 @@ Result<OwnerWatch::Verdict> look_or_create(OwnerWatch& watch, Bucket& whole) {
   RETURN_IF_ERROR(whole.put(name, name));
   static_cast<void>(whole.remove(name));  // A bucket with a retention lock keeps it.
   return watch.look(monotonic_clock_ms());
+}
+
+std::set<std::string> shards_of_cluster(const Server& server) {
+  std::set<std::string> ids;
+  const auto view = server.cluster.cluster->view();
+  for (const NodeView& node : view->nodes) ids.insert(node.replica_set_id);
+  return ids;
 }
 
 }  // namespace
@@ -45,10 +53,16 @@ void Admission::tick() {
     return;
   }
   if (now_ms >= unsure_until_ms_) is_unsure_.store(false);
-  if (!was_admitted_.load() || !is_copy()) return;
+  if (!is_copy()) return;
+  const std::optional<Origin> origin = standing_.origin();
+  // A copy that has found a name taken shares the owner's stores. It must not find that name free
+  // after its own restart.
+  const auto is_locked_out = [](const StorePointer& store) { return store->stats().is_fenced; };
+  if (!origin && std::ranges::any_of(server_.stores.all(), is_locked_out))
+    standing_.set_origin(Origin::of_copy(url_));
+  if (!was_admitted_.load()) return;
   // The owner may have taken its data back from a restored copy, as that one's replica. Otherwise
   // an operator has sent ARCHIVE AS COPY.
-  const std::optional<Origin> origin = standing_.origin();
   const bool has_taken_back =
       was_replica_.load() && !server_.cluster.has_bus() && origin && origin->url() == url_;
   if (!has_taken_back) return was_admitted_.store(false);
@@ -103,8 +117,8 @@ Result<bool> Admission::watch_owner(LiveHistory& live, Bucket& whole, Health& he
                                     const Uploader::Pause& pause) {
   using enum OwnerWatch::Verdict;
   constexpr int64_t kRetryLeastMs = 100, kRetryMostMs = 2000;
-  ShardBucket bucket(whole, live.shard());
-  OwnerWatch watch(bucket, role(), live.ancestors());
+  OwnerWatch watch(whole, live.shard(), role(), live.ancestors());
+  if (!live.shard().empty()) watch.heed_other_clusters(shards_of_cluster(server_), live.slots());
   for (int64_t retry_ms = kRetryLeastMs;;) {
     if (const Role now = role(); now == Role::kSuccessor || now == Role::kCopy)
       return now == Role::kSuccessor;
@@ -114,18 +128,24 @@ Result<bool> Admission::watch_owner(LiveHistory& live, Bucket& whole, Health& he
     RETURN_IF_ERROR(pause(0));
     verdict.ok() ? health.recover(Health::kTransfer)
                  : health.fail(Health::kTransfer, verdict.error());
-    if (verdict.ok() && *verdict == kGone) return true;
+    if (verdict.ok() && *verdict == kGone && !awaits_origin()) return true;
     if (verdict.ok() && *verdict == kAlive && role() != Role::kSuccessor) {
       become_copy(watch);
       return false;
     }
-    if (verdict.ok() && !waits) begin_wait(watch);
+    if (verdict.ok() && *verdict != kGone && !waits) begin_wait(watch);
     is_unsure_.store(false);
     const EndReason end = live.update().end_reason;
     if (end != EndReason::kOpen && (end != EndReason::kStopped || verdict.ok())) return false;
     retry_ms = verdict.ok() ? kRetryLeastMs : std::min(2 * retry_ms, kRetryMostMs);
     RETURN_IF_ERROR(pause(verdict.ok() ? watch.pause_ms() : retry_ms));
   }
+}
+
+// The original of a restored shard may write to another shard's archive by now.
+bool Admission::awaits_origin() const {
+  const std::optional<Origin> origin = standing_.origin();
+  return origin && origin->url() == url_;
 }
 
 void Admission::begin_wait(const OwnerWatch& watch) {

@@ -39,6 +39,7 @@ class Admission {
   Role role() const;
   Result<bool> watch_owner(LiveHistory& live, Bucket& whole, Health& health,
                            const Uploader::Pause& pause);
+  bool awaits_origin() const;
   void begin_wait(const OwnerWatch& watch);
   void become_copy(const OwnerWatch& watch);
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "archive/owner/owner_watch.h"
-#include "archive/shard_bucket.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -32,8 +31,7 @@ Status OriginWatch::start() {
 // The histories that the data have begun since the restore are no signs of the original.
 void OriginWatch::run() {
   constexpr int64_t kRetryMs = 3000;
-  ShardBucket bucket(*bucket_, origin_.shard);
-  OwnerWatch watch(bucket, Role::kGuest, {});
+  OwnerWatch watch(*bucket_, origin_.shard, Role::kGuest, {});
   bool has_told_wait = false, has_told_failure = false;
   while (!thread_.is_stopping()) {
     std::vector<std::string> own = lineage_of(server_);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/shard_bucket.h"
+
 namespace cobnut::archive {
 namespace {
 
@@ -13,6 +15,10 @@ constexpr int64_t kLooksPerSign = 10;
 // A master of 0.6.0 leaves no signs while it is idle.
 int64_t sign_ms_of(const History& history) {
   return history.sign_ms != 0 ? std::min(history.sign_ms, kUsualSignMs) : kUsualSignMs;
+}
+
+bool shares_slots(const History& history, const SlotSet& slots) {
+  return (slots_in(history.slots_at(INT64_MAX)) & slots).any();
 }
 
 }  // namespace
@@ -26,6 +32,23 @@ const ListedHistory* recent_owner(const Catalog& catalog, int64_t now_ms) {
       return &history;
   }
   return nullptr;
+}
+
+std::string shard_of_original(const Catalogs& catalogs, const std::string& shard,
+                              const std::string& slots, int64_t now_ms) {
+  std::string found = shard;
+  for (const auto& [id, catalog] : catalogs) {
+    const ListedHistory* const owner = recent_owner(catalog, now_ms);
+    if (owner == nullptr || !shares_slots(*owner, slots_in(slots))) continue;
+    if (id == shard) return shard;
+    found = id;
+  }
+  return found;
+}
+
+void OwnerWatch::heed_other_clusters(std::set<std::string> own_shards, const std::string& slots) {
+  own_shards_ = std::move(own_shards);
+  slots_ = slots_in(slots);
 }
 
 Result<OwnerWatch::Verdict> OwnerWatch::look(int64_t now_ms, const std::vector<std::string>& own) {
@@ -46,6 +69,7 @@ int64_t OwnerWatch::pause_ms() const {
 
 Result<OwnerWatch::Verdict> OwnerWatch::first_look(int64_t now_ms) {
   Result<Catalog> catalog = read_catalog();
+  if (catalog.ok() && catalog->histories.empty() && slots_.any()) catalog = turn_to_other_cluster();
   RETURN_IF_ERROR(catalog);
   const bool has_kin = std::ranges::any_of(
       catalog->histories, [this](const auto& entry) { return is_kin(entry.second); });
@@ -86,18 +110,37 @@ Result<OwnerWatch::Verdict> OwnerWatch::later_look(int64_t now_ms) {
   return silent_ms_ >= kSignsMissed * sign_ms_ ? Verdict::kGone : Verdict::kUnknown;
 }
 
+// Returns the catalog of the shard that was heard last, or an empty one.
+Result<Catalog> OwnerWatch::turn_to_other_cluster() {
+  Result<Catalogs> catalogs = read_catalogs(whole_);
+  RETURN_IF_ERROR(catalogs);
+  Catalog found;
+  int64_t heard_ms = 0;
+  for (const auto& [id, catalog] : *catalogs) {
+    const History& newest = catalog.histories.rbegin()->second;
+    if (own_shards_.contains(id) || newest.until_ms <= heard_ms || !shares_slots(newest, slots_))
+      continue;
+    heard_ms = newest.until_ms;
+    shard_ = id;
+    found = catalog;
+  }
+  return found;
+}
+
 Result<OwnerWatch::Versions> OwnerWatch::list_versions() {
   Versions versions;
-  const Status listed = bucket_.list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
-    if (const std::optional<VersionId> id = VersionId::parse(name))
-      versions[id->history] = std::max(versions[id->history], id->number);
-  });
+  const Status listed =
+      ShardBucket(whole_, shard_).list(kHistoriesPrefix, [&](Bytes name, uint64_t) {
+        if (const std::optional<VersionId> id = VersionId::parse(name))
+          versions[id->history] = std::max(versions[id->history], id->number);
+      });
   RETURN_IF_ERROR(listed);
   return versions;
 }
 
 Result<Catalog> OwnerWatch::read_catalog() {
-  Result<Catalog> catalog = Catalog::read(bucket_);
+  ShardBucket bucket(whole_, shard_);
+  Result<Catalog> catalog = Catalog::read(bucket);
   RETURN_IF_ERROR(catalog);
   for (const std::string& name : own_) catalog->histories.erase(name);
   return catalog;

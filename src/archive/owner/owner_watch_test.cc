@@ -47,7 +47,7 @@ struct OwnerModel {
     }
     return Verdict::kUnknown;
   }
-  OwnerWatch watcher(Role role) { return {archive, role, {history.name}}; }
+  OwnerWatch watcher(Role role) { return {archive, "", role, {history.name}}; }
 
   testing::TestArchive archive;
   History history;
@@ -59,7 +59,7 @@ struct OwnerModel {
 TEST_CASE_FIXTURE(OwnerModel, "an owner that returns or is elected waits for nobody") {
   OwnerWatch watch = watcher(Role::kOwner);
   CHECK(*watch.look(now_ms) == Verdict::kGone);
-  OwnerWatch stranger(archive, Role::kOwner, {});
+  OwnerWatch stranger(archive, "", Role::kOwner, {});
   CHECK(watch_for(stranger, 3 * kSignMs) == Verdict::kAlive);
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("a guest never takes over from an owner that restarts, fails over or l
     CAPTURE(seed);
     std::mt19937 random(seed);
     OwnerModel owner;
-    OwnerWatch watch(owner.archive, random() % 2 == 0 ? Role::kGuest : Role::kOwner, {});
+    OwnerWatch watch(owner.archive, "", random() % 2 == 0 ? Role::kGuest : Role::kOwner, {});
     Verdict verdict = owner.watch_for(watch, kStepMs);
     for (int event = 0; event < 10 && verdict == Verdict::kUnknown; event++) {
       const bool is_outage = random() % 4 == 0;

@@ -94,10 +94,10 @@ void Standing::set_origin(const std::optional<Origin>& origin) {
 }
 
 void Standing::decide(Role role, const std::string& url, Effects* effects) {
-  std::optional<Origin> from = origin();
-  if (from) from->is_copy = true;
+  Origin from = origin().value_or(Origin::of_copy(url));
+  from.is_copy = true;
   ReplicaSetRecords& records = server_.replica_set_records;
-  records.set(effects, kOriginRecord, from && role == Role::kCopy ? from->encode() : "");
+  records.set(effects, kOriginRecord, role == Role::kCopy ? from.encode() : "");
   if (!url.empty()) records.set(effects, kRoleRecord, role_text(role, url));
 }
 

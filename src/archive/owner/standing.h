@@ -2,7 +2,8 @@
 // set records hold that, so restarts, replicas and successors all know it (L10):
 //
 //   archive-role    "promoted", "guest", or "copy" or "successor" and a URL. An owner has none.
-//   archive-origin  Only restored data have it, until they have succeeded their original.
+//   archive-origin  Restored data have it until they have succeeded their original. So has any
+//                   other copy that must not write to its stores.
 //
 // Any thread.
 #pragma once
@@ -35,9 +36,11 @@ enum class Role : uint8_t {
 // The archive from which the data were restored.
 struct Origin {
   bool is_copy = false;  // Otherwise it is not known yet whether the original is alive.
-  std::string shard, history;
+  std::string shard;     // The original writes to the archive of this shard.
+  std::string history;   // The data are from this one. It is empty unless they are restored.
   BucketPlace place;
 
+  static Origin of_copy(const std::string& url) { return {true, "", "", {{"url", url}}}; }
   const std::string& url() const { return place.at("url"); }
   std::string encode() const;
   static std::optional<Origin> decode(Bytes text);

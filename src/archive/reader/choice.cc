@@ -1,11 +1,10 @@
 #include "archive/reader/choice.h"
 
 #include <algorithm>
-#include <bitset>
 #include <cstdlib>
 
 #include "archive/format/times.h"
-#include "base/hash.h"
+#include "archive/slot_set.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -32,7 +31,7 @@ void prefer(Candidates& candidates, Fits fits) {
 bool outdates(const ListedHistory& later, const ListedHistory& earlier) {
   const bool has_older_data = !later.ancestors.empty() && later.ancestors.back() <= earlier.name;
   return (has_older_data && later.since_ms > earlier.until_ms) ||
-         later.until_ms - earlier.until_ms > later.keep_ms;
+         later.until_ms - earlier.until_ms > std::max(later.keep_ms, earlier.keep_ms);
 }
 
 // Returns whether the server of `own`, or one whose data it has continued, was a master beside that
@@ -53,7 +52,8 @@ bool ran_beside(const Catalog& catalog, const ListedHistory& own, const ListedHi
 bool are_rivals(const Catalog& catalog, const ListedHistory& a, const ListedHistory& b,
                 int64_t time_ms) {
   const auto has_outlasted = [&](const ListedHistory& later, const ListedHistory& earlier) {
-    return std::min(time_ms, later.until_ms) - earlier.until_ms > later.keep_ms;
+    return std::min(time_ms, later.until_ms) - earlier.until_ms >
+           std::max(later.keep_ms, earlier.keep_ms);
   };
   return &a != &b && !has_outlasted(a, b) && !has_outlasted(b, a) &&
          (ran_beside(catalog, a, b) || ran_beside(catalog, b, a));
@@ -98,49 +98,47 @@ bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t tim
 
 // ---- the flags of --restore
 
-// Adds the slots of a text such as "0-5460,6000".
-void add_slots(const std::string& text, std::bitset<kSlots>& slots) {
-  const char* at = text.c_str();
-  while (*at != '\0') {
-    char* end = nullptr;
-    const size_t first = strtoul(at, &end, 10);
-    const size_t last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
-    for (size_t slot = first; slot <= last && slot < kSlots; slot++) slots.set(slot);
-    at = *end == '\0' ? end : end + 1;
-  }
-}
-
-// The slots of a shard at some time, and when its archive was last written before that.
+// The slots of a shard at some time, and what its archive says about its life up to then.
 struct ShardClaim {
   ShardSlots shard;
-  std::bitset<kSlots> slots;
+  SlotSet slots = {};
+  int64_t since_ms = kNewestMs;
   int64_t heard_ms = 0;
-  int64_t since_ms = kNewestMs;  // Its archive begins at this time.
+  int64_t gone_ms = 0;  // By this time it had stopped, or missed three signs.
 };
 
 ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_ms) {
-  ShardClaim claim{.shard = {id, ""}, .slots = {}};
+  constexpr int64_t kMigrationMs = 60'000;
+  ShardClaim claim{.shard = {.id = id}};
+  const ListedHistory* master = nullptr;
   for (const auto& [name, history] : catalog.histories) {
     if (!history.is_readable || history.since_ms > time_ms) continue;
-    claim.shard.slots = history.slots_at(time_ms);
-    claim.heard_ms = std::max(claim.heard_ms, history.until_ms);
+    master = &history;
     claim.since_ms = std::min(claim.since_ms, history.since_ms);
+    claim.heard_ms = std::max(claim.heard_ms, history.until_ms);
   }
-  if (auto master = history_at(catalog, time_ms); master.ok())
-    claim.shard.slots = (*master)->slots_at(time_ms);
-  add_slots(claim.shard.slots, claim.slots);
+  if (auto chosen = history_at(catalog, time_ms); chosen.ok()) master = *chosen;
+  if (master == nullptr) return claim;
+  const bool has_stopped = master->end_reason == EndReason::kStopped;
+  claim.gone_ms = claim.heard_ms + (has_stopped ? 0 : 3 * master->sign_ms);
+  claim.shard.slots = master->slots_at(time_ms);
+  claim.shard.server = master->server;
+  claim.slots = slots_in(claim.shard.slots);
+  const int64_t at_ms = std::min(time_ms, master->until_ms);
+  for (size_t i = 1; i < master->slot_changes.size(); i++)
+    claim.shard.is_migrating |= std::abs(master->slot_changes[i].time_ms - at_ms) <= kMigrationMs;
   return claim;
 }
 
-// Returns whether all slots of a shard have passed to others, which were heard later. Its cluster
-// has then ended, or has lost the shard, without a last word about its slots.
+// Returns whether a shard was gone by then, and its slots had passed to others. Its cluster has
+// then ended, or has lost the shard, without a last word about its slots.
 bool is_replaced(const ShardClaim& own, const std::vector<ShardClaim>& all, int64_t time_ms) {
-  std::bitset<kSlots> left = own.slots;
+  SlotSet left = own.slots;
   for (const ShardClaim& other : all) {
+    if (own.gone_ms >= std::min(other.heard_ms, time_ms)) continue;
     const bool is_successor = other.since_ms > own.heard_ms;
     if (is_successor && (left & other.slots).any()) return true;
-    if (own.heard_ms < std::min(other.heard_ms, time_ms) && other.since_ms <= own.since_ms)
-      left &= ~other.slots;
+    if (other.since_ms <= own.since_ms) left &= ~other.slots;
   }
   return left.none();
 }
@@ -166,20 +164,24 @@ Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice&
   return Error{"--until " + printable(until) + ": the archive lists no such flush"};
 }
 
-// During a migration two shards may both list some slots, since each goes by its own clock. If most
-// slots are listed twice, the shards belong to two clusters.
+// During a migration two shards may both list some slots, since each goes by its own clock.
+// Otherwise such shards belong to two clusters.
 Status check_one_cluster(const std::vector<ShardSlots>& shards) {
-  std::bitset<kSlots> once, twice;
+  SlotSet once, twice, settled;
+  bool overlaps = false;
   for (const ShardSlots& shard : shards) {
-    std::bitset<kSlots> slots;
-    add_slots(shard.slots, slots);
+    const SlotSet slots = slots_in(shard.slots);
     twice |= once & slots;
     once |= slots;
+    if (shard.is_migrating) continue;
+    overlaps |= (settled & slots).any();
+    settled |= slots;
   }
-  if (twice.count() <= kSlots / 2) return Ok{};
+  if (!overlaps && twice.count() <= kSlots / 2) return Ok{};
   std::string text = "several clusters have written to this archive. Choose a shard by its id:";
   for (const ShardSlots& shard : shards) {
-    if (!shard.slots.empty()) text += "\n  --shard " + shard.id + "  slots " + shard.slots;
+    if (shard.slots.empty()) continue;
+    text += "\n  --shard " + shard.id + "  slots " + shard.slots + " on " + printable(shard.server);
   }
   return Error{text};
 }
@@ -265,9 +267,10 @@ std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
     if (!id.empty()) claims.push_back(claim_at(id, catalog, time_ms));
   }
   std::vector<ShardSlots> shards;
-  for (const ShardClaim& claim : claims)
-    shards.push_back(
-        {claim.shard.id, is_replaced(claim, claims, time_ms) ? "" : claim.shard.slots});
+  for (const ShardClaim& claim : claims) {
+    shards.push_back(claim.shard);
+    if (is_replaced(claim, claims, time_ms)) shards.back().slots.clear();
+  }
   std::ranges::sort(shards, {}, [](const ShardSlots& shard) {
     return std::tuple(shard.slots.empty(), strtoul(shard.slots.c_str(), nullptr, 10), shard.id);
   });
@@ -275,10 +278,10 @@ std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
 }
 
 Status check_all_slots(const Catalogs& catalogs) {
-  std::bitset<kSlots> slots;
+  SlotSet slots;
   for (const auto& [shard, catalog] : catalogs) {
     for (const auto& [name, history] : catalog.histories) {
-      for (const SlotChange& change : history.slot_changes) add_slots(change.slots, slots);
+      for (const SlotChange& change : history.slot_changes) slots |= slots_in(change.slots);
     }
   }
   if (slots.none() || slots.all()) return Ok{};
@@ -296,10 +299,10 @@ Result<std::vector<std::string>> all_shards(const Catalogs& catalogs, const std:
   RETURN_IF_ERROR(check_all_slots(catalogs));
   RETURN_IF_ERROR(check_one_cluster(shards));
   std::vector<std::string> ids;
-  std::bitset<kSlots> slots;
+  SlotSet slots;
   for (const ShardSlots& shard : shards) {
     if (!shard.slots.empty()) ids.push_back(shard.id);
-    add_slots(shard.slots, slots);
+    slots |= slots_in(shard.slots);
   }
   if (slots.all()) return ids;
   return Error{std::to_string(kSlots - slots.count()) +

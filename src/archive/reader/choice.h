@@ -19,7 +19,8 @@ constexpr int64_t kNewestMs = INT64_MAX;
 Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms);
 
 struct ShardSlots {
-  std::string id, slots;
+  std::string id = {}, slots = {}, server = {};
+  bool is_migrating = false;  // Its slots have changed within a minute of that time.
 };
 // Returns the shards in the order of their first slots at that time, by which --shard numbers them.
 // Shards without slots come last. A shard whose slots have passed to later ones has none.

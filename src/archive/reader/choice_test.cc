@@ -59,6 +59,9 @@ TEST_CASE("a restore follows the master of that time") {
     archive.publish(staging);
     CHECK(master_at(archive, 220).starts_with("several histories"));
     CHECK(master_at(archive, 1900) == staging.name);
+    first.keep_ms = 9000;
+    archive.publish(first);
+    CHECK(master_at(archive, kNewestMs).starts_with("several histories"));
   }
   SUBCASE("a manifest that the bucket refuses reaches only its own points") {
     const History second = archive.add_history(300, 400, &first);
@@ -104,8 +107,8 @@ TEST_CASE("at any time a slot belongs to one numbered shard") {
     CHECK(shard_at(350, "0") + shard_at(350, "1") == "cd");
     CHECK(shard_at(350, "2").starts_with("there was no such shard"));
   }
-  SUBCASE("two clusters run at once") {
-    add_shard("c", "0-16383", 110, 400);
+  SUBCASE("a shard of another cluster runs beside them") {
+    add_shard("c", "0-99", 110, 400);
     CHECK(shard_at(150, "0").starts_with("several clusters"));
   }
 }

@@ -8,6 +8,7 @@
 #include "archive/format/times.h"
 #include "archive/reader/choice.h"
 #include "archive/shard_bucket.h"
+#include "base/clock.h"
 #include "base/text.h"
 
 namespace cobnut::archive {
@@ -64,6 +65,10 @@ struct ShardLister {
 
   void add_all() {
     for (const auto& [name, history] : catalog.histories) {
+      // The pruner deletes the bases of an expired history first.
+      const bool is_young = wall_clock_ms() - history.until_ms < history.keep_ms;
+      if (history.bases.empty() && history.has_had_base() && is_young)
+        add_problem(missing(history.newest_base.name()).message);
       if (history.bases.empty()) continue;
       if (!history.problem.empty()) add_problem(history.problem);
       if (!history.is_readable) continue;
@@ -88,7 +93,8 @@ Result<Listing> list_once(Bucket& bucket) {
   if (const Status whole = check_all_slots(*catalogs); !whole.ok())
     listing = {"problem  " + whole.error() + "\n", true};
   size_t index = 0;
-  for (const auto& [id, slots] : shards) {
+  for (const ShardSlots& shard : shards) {
+    const std::string &id = shard.id, &slots = shard.slots;
     if (!id.empty()) {
       listing.text += "shard " + (slots.empty() ? "-" : std::to_string(index)) + "  id " + id +
                       "  slots " + (slots.empty() ? "none" : slots) + "\n";

@@ -100,6 +100,8 @@ bool LiveHistory::has_begun() const {
   return is_named_in_data_;
 }
 
+std::string LiveHistory::slots() const { return slots_of(server_); }
+
 bool LiveHistory::serves() const { return server_.leads(monotonic_clock_ms()); }
 
 Progress LiveHistory::update() {

@@ -36,6 +36,7 @@ class LiveHistory final : public HistorySource {
   // REQUIRES: all shards are held.
   void begin(aof::ChangeFeed& feed);
   bool has_begun() const;
+  std::string slots() const;  // The master has these now.
   // The pruner reports that `server` has begun a later history in this archive. If this master
   // still leads, the writer must show that in a manifest, even if no key changes (L5).
   void note_other_master(const std::string& server);

@@ -12,12 +12,15 @@
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/outbox_steps.h"
+#include "server_state/archive.h"
 #include "server_state/server.h"
 
 namespace cobnut {
 namespace {
 
 constexpr size_t kAsideListedMax = 100;
+constexpr Bytes kRetryAtCopy =
+    "ERR this server may be a copy. If it replaces the original, send ARCHIVE AS SUCCESSOR first";
 
 // Calls f(const std::string& key, const OutboxEntry&). REQUIRES: all shards are held.
 template <typename F>
@@ -175,6 +178,10 @@ void cmd_map_store(Context& cx, Args args) {
   if (args.size() > 2 && !retries && !drops) return cx.reply.error(err::kSyntax);
   if (args.size() > 2 && cx.server.replication.is_replica.load())
     return cx.reply.error(err::kStoreOnReplica);
+  // The dead letters of restored data are older than the rows that production has written since.
+  const Archive* const archive = cx.server.archive;
+  if (retries && archive != nullptr && !archive->stats().restored_as.empty())
+    return cx.reply.error(kRetryAtCopy);
   if (drops && args[3].starts_with(prefix_of_map(args[1]))) return drop_entry(cx, Key(args[3]));
   const MapNumber map = cx.server.maps.in_force().find(args[1]);
   if (cx.server.stores.of(map) == nullptr) return cx.reply.error(err::kNoSuchStore);

@@ -151,7 +151,7 @@ MaybeCause risk_in_archive(const Symptoms& now) {
     return Cause{"The archive is failing.", "The error is: " + printable(archive.error) + "."};
   }
   if (archive.restored_as == "copy") {
-    return Cause{"This server is a restored copy, and writes to no store.",
+    return Cause{"This server is a copy, and writes to no store.",
                  "If it replaces the original, send ARCHIVE AS SUCCESSOR."};
   }
   if (!archive.error.empty())

@@ -93,7 +93,8 @@ class RestoreInto {
   Status copy_data(int64_t point_ms) {
     SourceServer source;
     RETURN_IF_ERROR(source.start(dir_, line_.options.databases));
-    if (flags_.match.empty()) RETURN_IF_ERROR(definitions_.copy(source));
+    const bool wants_all = flags_.match.empty() && flags_.db.value_or(0) == 0;
+    if (wants_all) RETURN_IF_ERROR(definitions_.copy(source));
     Result<std::vector<int64_t>> databases = databases_with_keys(source);
     RETURN_IF_ERROR(databases);
     for (const int64_t db : *databases) {

@@ -48,8 +48,8 @@ Result<TargetUrl> TargetUrl::parse(Bytes text) {
   if (const size_t at = text.rfind('@'); at != Bytes::npos) {
     const Bytes login = text.substr(0, at);
     const size_t colon = login.find(':');
-    if (colon != Bytes::npos) url.user = percent_decoded(login.substr(0, colon));
-    url.password = percent_decoded(colon == Bytes::npos ? login : login.substr(colon + 1));
+    url.user = percent_decoded(login.substr(0, colon));
+    if (colon != Bytes::npos) url.password = percent_decoded(login.substr(colon + 1));
     text.remove_prefix(at + 1);
   }
   if (text.ends_with('/')) text.remove_suffix(1);

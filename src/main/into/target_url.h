@@ -1,4 +1,4 @@
-// The argument of --into: redis://[[user]:password@]host[:port], or rediss:// for TLS. Pure.
+// The argument of --into: redis://[[user][:password]@]host[:port], or rediss:// for TLS. Pure.
 #pragma once
 
 #include <compare>

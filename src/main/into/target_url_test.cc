@@ -17,7 +17,7 @@ TEST_CASE("the URL of --into") {
   CHECK(parts_of_url("redis://host") == "host:6379  ");
   CHECK(parts_of_url("rediss://[::1]:7000/") == "[::1]:7000   tls");
   CHECK(parts_of_url("redis://:secret@[::1]") == "[::1]:6379  secret");
-  CHECK(parts_of_url("redis://secret@host:1") == "host:1  secret");
+  CHECK(parts_of_url("redis://user@host:1") == "host:1 user ");
   CHECK(parts_of_url("redis://a%3Ab:p@s:s/%41%4%@host") == "host:6379 a:b p@s:s/A%4%");
   for (const Bytes text :
        {"host:6379", "http://host", "redis://", "redis://host:0",

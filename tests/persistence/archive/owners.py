@@ -8,8 +8,9 @@ from collections.abc import Sequence
 from tests.harness import HOST, Server, until
 from tests.harness.archive import archive_info, await_archive, await_archived, restore, run_tool, try_restore
 from tests.harness.fixtures.databases import KINDS, Database
-from tests.harness.fixtures.log import LogNode
-from tests.harness.fixtures.stores import BEHIND, THROUGH, map_of
+from tests.harness.fixtures.log import LOGGED, LogNode
+from tests.harness.fixtures.maps import NO_MAPS
+from tests.harness.fixtures.stores import BEHIND, MAP, THROUGH, map_of
 from tests.harness.marks import long, sanitized
 
 from .fixture import ArchiveFixture, state_of
@@ -130,12 +131,50 @@ def test_copy_beside_restart(fixture: ArchiveFixture) -> None:
         production.restart(end).close()
         check_writes(production, database, end.__name__)
     for other in (copy, staging):
-        await_archive(other, state="copy")
-    until("the restored server is a copy", lambda: restored_as(copy) == "copy")
-    assert WAY_OUT in str(copy.ask("SET", "m:1", "copy"))
+        assert WAY_OUT in str(copy.ask("MAP.STORE", MAP, "RETRY"))
+        until(f"{other.name} only reads", lambda: restored_as(other) == "copy")
+    production.terminate()
+    for other in (copy, staging):
+        other.restart(other.terminate).close()
+        assert WAY_OUT in str(other.ask("SET", "m:1", "copy")) and archive_info(other)["state"] == "copy"
+    production.restart(production.kill).close()
     check_writes(production, database, "last")
     assert production.store()["set-aside"] == 0
     fixture.check_newest(production)
+
+
+def test_told_to_be_a_copy(fixture: ArchiveFixture) -> None:
+    """ARCHIVE AS COPY frees the name that a server has taken while production was stopped"""
+    database = database_of(fixture, "sqlite")
+    maps = map_of(database.fields(), THROUGH)
+    staging = fixture.archiving(maps=maps)
+    check_writes(staging, database, "staging")
+    staging.order("ARCHIVE", "AS", "COPY")
+    assert WAY_OUT in str(staging.ask("SET", "m:1", "copy"))
+    production = fixture.archiving(maps=maps)
+    until("production writes", lambda: production.ask("SET", "m:1", "production") == b"OK")
+
+
+def test_other_clusters(fixture: ArchiveFixture) -> None:
+    """an empty cluster is a copy, and so is a restored shard whose slots have moved to another since"""
+    fixture.flags += [*LOGGED, *fixture.archive_flags]
+    removed, heir = fixture.cluster([NO_MAPS, NO_MAPS])
+    await_archived(removed)
+    shard, time_ms = removed.text("CLUSTER", "MYSHARDID"), fixture.tick()
+    for node in (heir, removed):
+        node.order("CLUSTER", "DELSLOTSRANGE", 0, 8191)
+    heir.order("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
+    removed.terminate()
+    removed.kill()
+    until("the heir has all slots", lambda: "0-16383" in [each.slots for each in fixture.listing().shards])
+    spans = [span.history for span in fixture.listing().spans]
+    flags = [*CLUSTER, "--cluster-require-full-coverage", "no", *fixture.archive_flags]
+    drill = start_restored(fixture, fixture.spare(), flags, "--until", time_ms, "--shard", shard)
+    staging = fixture.logged(*flags)
+    staging.order("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+    for other in (drill, staging):
+        await_archive(other, state="copy")
+    assert [span.history for span in fixture.listing().spans] == spans
 
 
 def test_real_loss(fixture: ArchiveFixture) -> None:
