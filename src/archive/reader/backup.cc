@@ -127,11 +127,12 @@ Status copy_files(const std::string& backup, const aof::LogDirectory& copy,
       return Error{"cannot list " + backup + ": " + strerror(error)};
     for (const uint32_t number : numbers) {
       if (cut && kind == Kind::kLog && number > cut->file) break;
-      const std::string name = "/" + aof::file_name(number, kind), path = copy.path() + name;
+      const std::string name = "/" + aof::file_name(number, kind);
+      const std::string source = backup + name, path = copy.path() + name;
       std::error_code error;
-      fs::copy_file(backup + name, path, error);
+      fs::copy_file(source, path, error);
       if (!error) fs::permissions(path, fs::perms::owner_write, fs::perm_options::add, error);
-      if (error) return Error{"cannot copy " + backup + name + ": " + error.message()};
+      if (error) return Error{"cannot copy " + source + ": " + error.message()};
       if (cut && kind == Kind::kLog && number == cut->file)
         RETURN_IF_ERROR(shorten_file(path, *cut));
       if (const int failed = sync_file(path))

@@ -12,8 +12,8 @@ constexpr int64_t kLargeRequestsMax = 3;      // Each of them may hold 9 MiB.
 
 }  // namespace
 
-PieceReader::PieceReader(OpenBucket open, std::string shard, const std::vector<PieceRun>& plan,
-                         const ListedPieces& listed)
+PieceReader::PieceReader(OpenBucket open, const std::string& shard,
+                         const std::vector<PieceRun>& plan, const ListedPieces& listed)
     : open_(std::move(open)), prefix_(shard_prefix(shard)), listed_(listed) {
   uint64_t pieces = 0;
   for (const PieceRun& run : plan) {

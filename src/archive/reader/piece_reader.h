@@ -20,7 +20,7 @@ using OpenBucket = std::function<std::unique_ptr<Bucket>()>;
 class PieceReader {
  public:
   // `listed` tells which pieces of `plan` are large.
-  PieceReader(OpenBucket open, std::string shard, const std::vector<PieceRun>& plan,
+  PieceReader(OpenBucket open, const std::string& shard, const std::vector<PieceRun>& plan,
               const ListedPieces& listed);
 
   // This is Bucket::get(). REQUIRES: the calls follow the plan. They may go on after its end.

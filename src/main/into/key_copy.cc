@@ -117,6 +117,7 @@ Result<std::vector<KeyCopy::Candidate>> KeyCopy::describe(SourceServer& source, 
 // This only saves the transfer of their values, and tells a dry run what would happen.
 Status KeyCopy::drop_present(std::vector<Candidate>& candidates, int64_t db) {
   std::vector<SlotRequest> requests;
+  requests.reserve(candidates.size());
   for (const Candidate& each : candidates)
     requests.push_back({key_slot(each.key), {"EXISTS", each.key}});
   std::vector<std::optional<Answer>> answers;
@@ -138,6 +139,7 @@ Status KeyCopy::drop_present(std::vector<Candidate>& candidates, int64_t db) {
 Status KeyCopy::restore(SourceServer& source, const std::vector<Candidate>& candidates,
                         int64_t db) {
   std::vector<Words> dumps;
+  dumps.reserve(candidates.size());
   for (const Candidate& each : candidates) dumps.push_back({"DUMP", each.key});
   Result<std::vector<Answer>> payloads = source.call_all(dumps);
   RETURN_IF_ERROR(payloads);

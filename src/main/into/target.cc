@@ -129,6 +129,7 @@ Result<Answer> Target::call(uint32_t slot, Words words) {
 void Target::send_to(const Address& address, const std::vector<size_t>& indexes,
                      Pipeline& pipeline) {
   std::vector<bool> is_asking;
+  is_asking.reserve(indexes.size());
   for (const size_t index : indexes) is_asking.push_back(pipeline.asks.erase(index) > 0);
   Result<Link*> opened = open(address, kCallTimeoutMs);
   pipeline.problem = opened.ok() ? address.text() + " does not answer" : opened.error();
