@@ -2,16 +2,19 @@
 from __future__ import annotations
 
 import os
+import random
 import tempfile
 import threading
 from collections.abc import Callable
 
-from tests.harness import Fixture, Server, until
+from tests.harness import HOST, Fixture, Server, until
 from tests.harness.archive import Listing, archive_info, await_archived
-from tests.harness.s3 import KEYS
+from tests.harness.marks import long
+from tests.harness.s3 import KEYS, start_rclone, start_seaweedfs
 from tests.harness.s3_mocks import MockS3, Reply, Request, error
 
 from .archiving import URL, command, contents, flags_for, write_some
+from .child import Child
 
 Rule = Callable[[Request], "Reply | None"]
 
@@ -45,6 +48,37 @@ def make_pieces(server: Server, count: int) -> dict[bytes, bytes]:
         server.order("SET", number, number)
         await_archived(server)
     return contents(server)
+
+
+def check_flipped_bits(fixture: Fixture, port: int) -> str:
+    endpoint, dice = f"http://{HOST}:{port}", random.Random(1)
+    for _ in range(2):
+        with fixture.running([*flags_for(endpoint), "--dir", fixture.folder], environment=KEYS) as server:
+            write_some(server)
+            make_pieces(server, 3)
+    verify, bucket = ["--verify-archive", URL, "--archive-endpoint", endpoint], Child(fixture, endpoint, URL)
+    names = [name for name, _ in bucket.sizes("")]
+    for name in names:
+        sound = bucket.get(name) or b""
+        flipped = bytearray(sound)
+        flipped[dice.choice([20, len(sound) - 2])] ^= 1 << dice.randrange(8)
+        bucket.put(name, bytes(flipped))
+        assert name in command(fixture, *verify, fails=True)
+        bucket.put(name, sound)
+    assert "all are sound" in command(fixture, *verify)
+    return f"{len(names)} objects"
+
+
+@long
+def test_flipped_bits_in_rclone(fixture: Fixture) -> str:
+    """--verify-archive names each object that has a flipped bit"""
+    return check_flipped_bits(fixture, start_rclone(fixture))
+
+
+@long
+def test_flipped_bits_in_seaweedfs(fixture: Fixture) -> str:
+    """the same with SeaweedFS"""
+    return check_flipped_bits(fixture, start_seaweedfs(fixture))
 
 
 def test_unreadable_history(fixture: Fixture) -> None:
