@@ -161,11 +161,11 @@ def test_other_clusters(fixture: ArchiveFixture) -> None:
     removed, heir = fixture.cluster([NO_MAPS, NO_MAPS])
     await_archived(removed)
     shard, time_ms = removed.text("CLUSTER", "MYSHARDID"), fixture.tick()
-    for node in (heir, removed):
-        node.order("CLUSTER", "DELSLOTSRANGE", 0, 8191)
-    heir.order("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
+    node_id = removed.text("CLUSTER", "MYID")
     removed.terminate()
     removed.kill()
+    heir.order("CLUSTER", "FORGET", node_id)
+    heir.order("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
     until("the heir has all slots", lambda: "0-16383" in [each.slots for each in fixture.listing().shards])
     spans = [span.history for span in fixture.listing().spans]
     flags = [*CLUSTER, "--cluster-require-full-coverage", "no", *fixture.archive_flags]
