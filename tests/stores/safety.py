@@ -1,4 +1,5 @@
 """What must not reach the database, and what must not leave the server."""
+import contextlib
 import pathlib
 import subprocess
 
@@ -95,7 +96,8 @@ def test_passwords(fixture: StoreFixture, database: RemoteTable) -> None:
         shown += [client.text(line) for line in (f"MAP.GET {MAP}", f"MAP.STORE {MAP}", "SLOWLOG GET -1", "CONFIG GET *",
                                                  "INFO everything")]
         for pid in (node.pid, *node.children()):
-            shown += [pathlib.Path(f"/proc/{pid}/cmdline").read_text(encoding="utf-8")]
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the child of the former address exits
+                shown += [pathlib.Path(f"/proc/{pid}/cmdline").read_text(encoding="utf-8")]
     client.expect("ECHO last", "last")
     while "last" not in shown[-1][-8:]:
         shown.append(monitor.read().decode())
