@@ -1,5 +1,6 @@
 """Single promises about keys, loads and resets."""
 import contextlib
+import pathlib
 import signal
 import threading
 
@@ -126,6 +127,7 @@ def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
     items.sql("UPDATE items SET price = price")  # The trigger now has nothing left to change.
     node = fixture.mirror("", *DURABLE, "--notify-keyspace-events", "EAn")
     fixture.judge()
+    until("the AOF has the digest of the maps", lambda: b"maps" in pathlib.Path(node.folder, "log/1.log").read_bytes())
     until("the AOF is written", lambda: node.info("persistence")["aof_buffer_length"] == "0")
     listener = fixture.connect(node)
     listener.call("PSUBSCRIBE", "*")
