@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "config/durations.h"
 #include "executor/locks/shard_guard.h"
+#include "persist/aof/aof_manager.h"
 
 namespace cobnut::archive {
 namespace {
@@ -58,6 +59,7 @@ Archiver::Archiver(Server& server, Options options, aof::AofManager& log, aof::C
 
 Status Archiver::start(bool is_snapshot) {
   admission_.start(is_snapshot);
+  inherited_tail_ = log_.take_inherited_tail();
   complete_ms_.store(monotonic_clock_ms());
   Status started = thread_.start(
       "archive", [this] { run(); }, ThreadKind::kBackground);
@@ -77,6 +79,7 @@ void Archiver::tick() {
   const bool is_complete = current ? current->has_archived_all() : !leads(server_);
   if (is_complete) complete_ms_.store(monotonic_clock_ms());
   if (!current) {
+    watch_inherited_tail(options.min_free_disk);
     begin_history_if_due();
     return;
   }
@@ -115,6 +118,18 @@ void Archiver::watch_master() {
     log::warning("archive", "%s", kUnarchivedMaster);
 }
 
+// A replica cannot tell when its master has archived these files' changes, so it holds none.
+void Archiver::watch_inherited_tail(uint64_t min_free_bytes) {
+  if (inherited_tail_ == nullptr) return;
+  inherited_tail_->keep_reserve(min_free_bytes);
+  if (inherited_tail_->is_broken() || follows_master(server_) || admission_.is_copy())
+    release_inherited_tail();
+}
+
+void Archiver::release_inherited_tail() {
+  if (const auto tail = std::move(inherited_tail_)) tail->release_all();
+}
+
 void Archiver::begin_history_if_due() {
   if (!leads(server_) || admission_.is_copy()) {
     health_.recover(Health::kTransfer);
@@ -126,7 +141,8 @@ void Archiver::begin_history_if_due() {
   const bool awaits_rewrite = next_history_ms_.load() != 0 && server_.aof.compaction_runs.load();
   if (!obstacle().empty() || awaits_rewrite || monotonic_clock_ms() < next_history_ms_.load())
     return;
-  const auto next = std::make_shared<LiveHistory>(server_, log_);
+  auto tail = inherited_tail_ ? std::move(inherited_tail_) : std::make_shared<aof::LogTail>();
+  const auto next = std::make_shared<LiveHistory>(server_, log_, std::move(tail));
   {
     const MutexLock lock(mutex_);
     live_ = next;
@@ -149,6 +165,7 @@ void Archiver::end() {
   thread_.request_stop();
   bucket_->cancel();
   thread_.stop();
+  if (!is_exiting()) release_inherited_tail();
 }
 
 // ---- any thread
@@ -157,6 +174,8 @@ std::shared_ptr<LiveHistory> Archiver::live() const {
   const MutexLock lock(mutex_);
   return live_;
 }
+
+bool Archiver::is_exiting() const { return server_.lifecycle.phase() > Phase::kServing; }
 
 std::string Archiver::obstacle() const {
   if (!server_.aof.on.load()) return "appendonly is no";
@@ -211,14 +230,7 @@ void Archiver::run() {
   while (thread_.wait_for_work([this] { return live() != nullptr; })) {
     const std::shared_ptr<LiveHistory> current = live();
     Result<bool> written = write_history(*current);
-    current->end(EndReason::kBroken);
-    current->tail().release_all();
-    if (const std::string cause = cause_of_gap(*current, written); !cause.empty()) {
-      health_.gaps++;
-      health_.has_counted_gap.store(true);
-      log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
-                   current->name().c_str(), cause.c_str());
-    }
+    close_history(*current, written);
     if (!written.ok() && !thread_.is_stopping()) health_.fail(Health::kHistory, written.error());
     backoff_ms = std::clamp(current->archived() ? 0 : 2 * backoff_ms, kNextHistoryLeastMs,
                             kNextHistoryMostMs);
@@ -226,6 +238,25 @@ void Archiver::run() {
     const MutexLock lock(mutex_);
     live_.reset();
   }
+}
+
+// A server that exits leaves the unsent files of the stream to its next start (L12).
+void Archiver::close_history(LiveHistory& live, const Result<bool>& written) {
+  live.end(EndReason::kBroken);
+  const std::string cause = cause_of_gap(live, written);
+  if (live.update().end_reason == EndReason::kStopped && is_exiting()) {
+    live.tail().release_cuts();
+    if (cause.empty()) return;
+    log::warning("archive", "the history %s lacks its last changes until the next start: %s",
+                 live.name().c_str(), cause.c_str());
+    return;
+  }
+  live.tail().release_all();
+  if (cause.empty()) return;
+  health_.gaps++;
+  health_.has_counted_gap.store(true);
+  log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
+               live.name().c_str(), cause.c_str());
 }
 
 // Returns false if this server was not admitted, and has sent nothing.

@@ -47,8 +47,12 @@ class Archiver {
   std::string obstacle() const;  // Returns why no history can begin, or an empty text.
   void follow_keep(int64_t wanted_ms);
   void watch_master();
+  void watch_inherited_tail(uint64_t min_free_bytes);
+  void release_inherited_tail();
   void begin_history_if_due();
+  bool is_exiting() const;
   void run();
+  void close_history(LiveHistory& live, const Result<bool>& written);
   Result<bool> write_history(LiveHistory& live);
 
   Server& server_;
@@ -59,6 +63,8 @@ class Archiver {
   Schedule schedule_;
   Health health_;
   Admission admission_;
+  // It holds the files that the last process may have left unsent, until a history takes it.
+  std::shared_ptr<aof::LogTail> inherited_tail_;
   std::atomic<bool> is_pruning_ordered_{false};
   // A shorter archive-keep takes effect at this monotonic time. It is 0 if none waits.
   int64_t shorter_keep_due_ms_ = 0, shorter_keep_ms_ = 0;

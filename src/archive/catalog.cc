@@ -127,9 +127,16 @@ Result<Catalogs> read_catalogs(Bucket& bucket) {
   return catalogs;
 }
 
+std::vector<PieceRun> stream_after(const Base& base, const History& history) {
+  std::vector<PieceRun> runs = base.borrowed_stream;
+  runs.push_back({.first = {{history.name, Series::Kind::kStream}, base.next_stream_piece},
+                  .count = beyond(history.stream_pieces + 1, base.next_stream_piece)});
+  return runs;
+}
+
 PieceSet pieces_from(const Base& base, const History& history) {
   PieceSet pieces;
-  pieces.add(base.files);
+  pieces.add(base);
   pieces.add_from({{history.name, Series::Kind::kStream}, base.next_stream_piece});
   return pieces;
 }
@@ -161,9 +168,10 @@ std::optional<PieceId> ListedPieces::first_missing(const Base& base, const Histo
   for (const auto& [name, file] : base.files) {
     if (std::optional<PieceId> id = all.first_missing(file)) return id;
   }
-  const PieceRun stream{.first = {{history.name, Series::Kind::kStream}, base.next_stream_piece},
-                        .count = beyond(history.stream_pieces + 1, base.next_stream_piece)};
-  return all.first_missing(stream);
+  for (const PieceRun& run : stream_after(base, history)) {
+    if (std::optional<PieceId> id = all.first_missing(run)) return id;
+  }
+  return std::nullopt;
 }
 
 }  // namespace cobnut::archive

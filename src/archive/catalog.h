@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "archive/bucket.h"
 #include "archive/format/objects.h"
@@ -53,6 +54,9 @@ using Catalogs = std::map<std::string, Catalog>;
 Result<Catalogs> read_catalogs(Bucket& bucket);
 
 Result<Base> read_base(Bucket& bucket, const BaseId& id);
+// Returns the pieces that follow the base's files, as far as the manifest counts them. The last run
+// is the history's own, and may be empty.
+std::vector<PieceRun> stream_after(const Base& base, const History& history);
 // Returns the pieces of this base, and all pieces of the stream that may follow it.
 PieceSet pieces_from(const Base& base, const History& history);
 

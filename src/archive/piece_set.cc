@@ -6,6 +6,7 @@
 namespace cobnut::archive {
 
 void PieceSet::add(const PieceRun& run) {
+  if (run.count == 0) return;
   PieceId first = run.first;
   uint64_t end = first.number + run.count;
   for (auto after = ranges_.upper_bound({first.series, end}); after != ranges_.begin();) {
@@ -18,10 +19,11 @@ void PieceSet::add(const PieceRun& run) {
   ranges_[first] = end;
 }
 
-void PieceSet::add(const ArchivedFiles& files) {
-  for (const auto& [name, file] : files) {
+void PieceSet::add(const Base& base) {
+  for (const auto& [name, file] : base.files) {
     for (const PieceRun& run : file.runs) add(run);
   }
+  for (const PieceRun& run : base.borrowed_stream) add(run);
 }
 
 std::optional<PieceId> PieceSet::first_missing(const PieceRun& run) const {

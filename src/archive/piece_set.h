@@ -13,7 +13,7 @@ namespace cobnut::archive {
 class PieceSet {
  public:
   void add(const PieceRun& run);
-  void add(const ArchivedFiles& files);
+  void add(const Base& base);  // Adds the pieces that it lists.
   // Adds this piece and all later ones of its series, even those that do not exist yet.
   void add_from(const PieceId& first) { add({first, UINT64_MAX - first.number}); }
 

@@ -10,6 +10,7 @@
 #include "archive/owner/owner_watch.h"
 #include "archive/reader/backup.h"
 #include "archive/reader/download.h"
+#include "archive/reader/unfinished_log.h"
 #include "archive/shard_bucket.h"
 #include "base/clock.h"
 #include "base/text.h"
@@ -37,17 +38,6 @@ Error explain_lack_of_base(Bucket& bucket, const ListedHistory& history) {
   return Error{text};
 }
 
-// Deletes what an unfinished restore has written. The lock file stays, to keep other restores out.
-void remove_unfinished(const aof::LogDirectory& directory) {
-  std::error_code ignored;
-  for (fs::directory_iterator at(directory.path(), ignored), end; at != end;
-       at.increment(ignored)) {
-    const fs::path& path = at->path();
-    if (path.extension() == ".log" || path.extension() == ".kept") fs::remove(path, ignored);
-  }
-  aof::remove_snapshot_mark(directory.path());
-}
-
 // The log gets its final name last, so that no server starts with a part of the data (L8).
 Status put_in_place(const aof::LogDirectory& built, const RestoreRequest& request,
                     const Restored& restored) {
@@ -64,9 +54,7 @@ Status put_in_place(const aof::LogDirectory& built, const RestoreRequest& reques
 Result<std::unique_ptr<aof::LogDirectory>> open_unfinished(const std::string& dir) {
   std::error_code ignored;  // If this fails, opening the directory fails too, and reports it.
   fs::create_directories(dir, ignored);
-  auto directory = aof::LogDirectory::open(dir + "/" + aof::kRestoringName);
-  if (directory.ok()) remove_unfinished(**directory);
-  return directory;
+  return aof::LogDirectory::open(dir + "/" + aof::kRestoringName);
 }
 
 // If a base cannot be read, an earlier one and the stream after it give the same point.
@@ -82,9 +70,10 @@ Result<int64_t> download_from_any_base(const RestoreRequest& request, Choice cho
     choice.base = &*base;
     Downloaded downloaded = download(job);
     if (downloaded.time_ms.ok()) return downloaded.time_ms;
-    remove_unfinished(directory);
+    if (downloaded.fault == Downloaded::Fault::kDisk) remove_unfinished(directory);
     if (first_error.empty()) first_error = downloaded.time_ms.error();
-    if (!downloaded.is_base_at_fault || base == history.bases.begin()) return Error{first_error};
+    if (downloaded.fault != Downloaded::Fault::kBase || base == history.bases.begin())
+      return Error{first_error};
     fprintf(progress, "warning: %s; trying an earlier base\n", downloaded.time_ms.error().c_str());
   }
 }
@@ -124,6 +113,7 @@ Result<Restored> restore_backup(const std::string& backup, const RestoreRequest&
     return Error{"--history, --shard and --exact need an archive, and this is a backup"};
   auto directory = open_unfinished(request.dir);
   RETURN_IF_ERROR(directory);
+  remove_unfinished(**directory);
   Result<int64_t> time_ms = copy_backup(backup, **directory, request.wish.until, request.now_ms);
   if (!time_ms.ok()) remove_unfinished(**directory);
   RETURN_IF_ERROR(time_ms);

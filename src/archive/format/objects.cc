@@ -103,6 +103,7 @@ std::string encode_base(const std::string& name, const Base& base) {
     text.add("file", text_of(file_name), file.salt, file.end);
     for (const PieceRun& run : file.runs) text.add("pieces", run.first.name(), run.count);
   }
+  for (const PieceRun& run : base.borrowed_stream) text.add("stream", run.first.name(), run.count);
   return text.finish();
 }
 
@@ -121,6 +122,10 @@ Result<Base> decode_base(const std::string& name, Bytes object) {
     if (uint32_t count = 0; line.read("pieces", text, count)) {
       const std::optional<PieceId> first = PieceId::parse(text);
       if (line.require(first && last != nullptr)) last->runs.push_back({*first, count});
+    }
+    if (uint32_t count = 0; line.read("stream", text, count)) {
+      const std::optional<PieceId> first = PieceId::parse(text);
+      if (line.require(first.has_value())) base.borrowed_stream.push_back({*first, count});
     }
   });
   RETURN_IF_ERROR(read);

@@ -54,6 +54,9 @@ using ArchivedFiles = std::map<aof::FileName, ArchivedFile>;
 // A base lists the files of a complete log, as a start would have found them at one time.
 struct Base {
   ArchivedFiles files;
+  // A base may borrow the files of an earlier history's base. These pieces of earlier streams then
+  // follow the files, and the history's own stream follows them (L12).
+  std::vector<PieceRun> borrowed_stream = {};
   // These describe the log's last compaction, like the fields of aof::FileHeader with these names.
   uint32_t from = 0, marks = 0;
   // The history's two series continue with these numbers after the base.
@@ -92,6 +95,7 @@ enum class EndReason : uint8_t {
 struct History {
   static constexpr size_t kFlushesMax = 1000, kSlotChangesMax = 256;
   static constexpr uint64_t kVersionsKept = 2;
+  static constexpr int64_t kSignsMissed = 3;  // After so many, its master is gone.
 
   std::string name, server;
   int64_t keep_ms = 0;  // Its master has this archive-keep.

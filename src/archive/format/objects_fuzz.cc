@@ -65,7 +65,7 @@ void fuzz_objects(Bytes input) {
   if (const auto ms = parse_time(edited("2027-01-05 14:02:10.123+02:00", input)))
     ASSERT(parse_time(utc_text(*ms)) == ms);
 
-  Base base;
+  Base base{.files = {}, .borrowed_stream = {{id, 3}}};
   base.files[{.number = 3}].append({id, 2});
   fuzz_manifest(name, base, encode_base, decode_base, input);
   const History history{.server = std::string(input.substr(0, 20)),

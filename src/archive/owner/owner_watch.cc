@@ -9,7 +9,6 @@ namespace cobnut::archive {
 namespace {
 
 constexpr int64_t kUsualSignMs = 30'000;
-constexpr int64_t kSignsMissed = 3;  // After so many, the owner is gone.
 constexpr int64_t kLooksPerSign = 10;
 
 // A master of 0.6.0 leaves no signs while it is idle.
@@ -27,7 +26,7 @@ int64_t sign_period_ms(int64_t interval_ms) { return std::min(30 * interval_ms, 
 
 const ListedHistory* recent_owner(const Catalog& catalog, int64_t now_ms) {
   for (const auto& [name, history] : catalog.histories) {
-    const bool is_recent = now_ms - history.until_ms < kSignsMissed * sign_ms_of(history);
+    const bool is_recent = now_ms - history.until_ms < History::kSignsMissed * sign_ms_of(history);
     if (is_recent && history.end_reason == EndReason::kOpen && !catalog.successor_of(history))
       return &history;
   }
@@ -107,7 +106,7 @@ Result<OwnerWatch::Verdict> OwnerWatch::later_look(int64_t now_ms) {
         return Verdict::kAlive;
     }
   }
-  return silent_ms_ >= kSignsMissed * sign_ms_ ? Verdict::kGone : Verdict::kUnknown;
+  return silent_ms_ >= History::kSignsMissed * sign_ms_ ? Verdict::kGone : Verdict::kUnknown;
 }
 
 // Returns the catalog of the shard that was heard last, or an empty one.

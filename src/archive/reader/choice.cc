@@ -96,6 +96,19 @@ bool is_in_gap(const Catalog& catalog, const ListedHistory& history, int64_t tim
   });
 }
 
+// Returns the histories whose first base is older than they are, and covers this time (L12).
+Candidates fillers_of_gap(const Catalog& catalog, int64_t time_ms) {
+  Candidates fillers;
+  for (const auto& [name, history] : catalog.histories) {
+    if (history.is_restorable() && history.oldest_ms() <= time_ms && time_ms < history.since_ms)
+      fillers.push_back(&history);
+  }
+  prefer(fillers, [&](const ListedHistory& each) {
+    return std::ranges::none_of(fillers, [&](auto* other) { return other->descends_from(each); });
+  });
+  return fillers;
+}
+
 // ---- the flags of --restore
 
 // The slots of a shard at some time, and what its archive says about its life up to then.
@@ -120,7 +133,7 @@ ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_
   if (auto chosen = history_at(catalog, time_ms); chosen.ok()) master = *chosen;
   if (master == nullptr) return claim;
   const bool has_stopped = master->end_reason == EndReason::kStopped;
-  claim.gone_ms = claim.heard_ms + (has_stopped ? 0 : 3 * master->sign_ms);
+  claim.gone_ms = claim.heard_ms + (has_stopped ? 0 : History::kSignsMissed * master->sign_ms);
   claim.shard.slots = master->slots_at(time_ms);
   claim.shard.server = master->server;
   claim.slots = slots_in(claim.shard.slots);
@@ -253,9 +266,10 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
     if (candidates.size() == 1 && are_rivals(catalog, *candidates[0], *other, time_ms))
       return ask_for_history(all);
   }
+  if (candidates.empty() || (candidates.size() == 1 && is_in_gap(catalog, *candidates[0], time_ms)))
+    candidates = fillers_of_gap(catalog, time_ms);
+  if (candidates.empty()) return name_nearest_points(catalog, time_ms);
   if (candidates.size() > 1) return ask_for_history(candidates);
-  if (candidates.empty() || is_in_gap(catalog, *candidates[0], time_ms))
-    return name_nearest_points(catalog, time_ms);
   return candidates[0];
 }
 

@@ -1,12 +1,14 @@
 #include "archive/reader/download.h"
 
 #include <algorithm>
+#include <span>
 #include <vector>
 
 #include "archive/format/manifest_text.h"
 #include "archive/format/times.h"
 #include "archive/reader/listing.h"
 #include "archive/reader/log_builder.h"
+#include "archive/reader/unfinished_log.h"
 #include "archive/shard_bucket.h"
 #include "base/clock.h"
 
@@ -20,20 +22,17 @@ class Download {
   Download(const DownloadJob& job, PieceReader& reader)
       : builder_(job.directory), reader_(reader), progress_(job.progress) {}
 
-  // The files N.log come last, so that the stream can continue the newest.
-  Status fetch_base(const BaseId& id, const Base& base) {
-    using Kind = aof::FileHeader::Kind;
-    if (base.files.empty() || base.files.begin()->first.kind != Kind::kLog)
-      return damaged(id.name(), "it lists no log");
+  Status fetch_base(const BaseId& id, const Base& base, std::span<const BaseFile> lacking) {
     for (const auto& [name, file] : base.files) base_bytes_ += file.end;
+    bytes_ = base_bytes_;
+    for (const auto& [name, file] : lacking) bytes_ -= file.end;
     fprintf(progress_, "reading the base of %s: %s\n", utc_text(id.time_ms).c_str(),
             size_text(base_bytes_).c_str());
-    for (const Kind kind : {Kind::kKept, Kind::kLog}) {
-      for (const auto& [name, file] : base.files) {
-        if (name.kind != kind) continue;
-        RETURN_IF_ERROR(fetch_file(file));
-        if (!builder_.has_read(name, file)) return damaged(id.name(), "its pieces do not fit");
-      }
+    if (bytes_ > 0) fprintf(progress_, "resuming after %s\n", size_text(bytes_).c_str());
+    for (const auto& [name, file] : lacking) {
+      if (name != lacking.back().first) builder_.set_next_salt(salt_of_whole(file));
+      RETURN_IF_ERROR(fetch_runs(file.runs));
+      if (!builder_.has_read(name, file)) return damaged(id.name(), "its pieces do not fit");
     }
     return Ok{};
   }
@@ -42,6 +41,7 @@ class Download {
   // them before it is complete.
   Status fetch_stream(const Choice& choice, const Base& base, Bytes last_records) {
     builder_.begin_stream({base.from, base.marks, choice.time_ms, choice.before});
+    RETURN_IF_ERROR(fetch_runs(base.borrowed_stream));
     PieceId id{{choice.history->name, Series::Kind::kStream}, base.next_stream_piece};
     for (; !builder_.is_done(); id.number++) {
       auto object = reader_.get(id);
@@ -69,9 +69,10 @@ class Download {
   }
 
  private:
-  Status fetch_file(const ArchivedFile& file) {
-    for (const PieceRun& run : file.runs) {
+  Status fetch_runs(const std::vector<PieceRun>& runs) {
+    for (const PieceRun& run : runs) {
       for (PieceId id = run.first; id.number - run.first.number < run.count; id.number++) {
+        if (builder_.is_done()) return Ok{};
         auto object = reader_.get(id);
         RETURN_IF_ERROR(object);
         Result<Piece> piece = decode(id, *object);
@@ -109,27 +110,26 @@ class Download {
 };
 
 // Returns the pieces in the order in which Download takes them.
-std::vector<PieceRun> plan_of(const Base& base, const History& history) {
-  using Kind = aof::FileHeader::Kind;
+std::vector<PieceRun> plan_of(std::span<const BaseFile> files,
+                              const std::vector<PieceRun>& stream) {
   std::vector<PieceRun> plan;
-  for (const Kind kind : {Kind::kKept, Kind::kLog}) {
-    for (const auto& [name, file] : base.files) {
-      if (name.kind == kind) plan.insert(plan.end(), file.runs.begin(), file.runs.end());
-    }
-  }
-  plan.push_back({{{history.name, Series::Kind::kStream}, base.next_stream_piece},
-                  beyond(history.stream_pieces + 1, base.next_stream_piece)});
+  for (const auto& [name, file] : files)
+    plan.insert(plan.end(), file.runs.begin(), file.runs.end());
+  plan.insert(plan.end(), stream.begin(), stream.end());
   return plan;
 }
 
 // Finds the large pieces, of which only a few may be in memory at once. The size of a file tells
 // that for a base. A short stream is not worth a listing, so all of its pieces count as large.
-ListedPieces find_large_pieces(Bucket& bucket, const Base& base, const PieceRun& stream) {
+ListedPieces find_large_pieces(Bucket& bucket, const Base& base,
+                               const std::vector<PieceRun>& stream) {
   constexpr uint64_t kSmallFileBytesMax = 1 << 20, kShortStreamPiecesMax = 32;
   ListedPieces pieces;
-  const std::string directory = kDataPrefix + stream.first.series.history + "/";
-  if (stream.count <= kShortStreamPiecesMax || !pieces.add(bucket, directory).ok())
-    pieces.large.add_from(stream.first);
+  for (const PieceRun& run : stream) {
+    const std::string directory = kDataPrefix + run.first.series.history + "/";
+    if (run.count <= kShortStreamPiecesMax || !pieces.add(bucket, directory).ok())
+      pieces.large.add_from(run.first);
+  }
   for (const auto& [name, file] : base.files) {
     for (const PieceRun& run : file.runs) {
       if (file.end > kSmallFileBytesMax && !pieces.all.contains(run.first)) pieces.large.add(run);
@@ -141,19 +141,26 @@ ListedPieces find_large_pieces(Bucket& bucket, const Base& base, const PieceRun&
 }  // namespace
 
 Downloaded download(const DownloadJob& job) {
+  using Fault = Downloaded::Fault;
   const Choice& choice = job.choice;
   const std::unique_ptr<Bucket> whole = job.open();
   ShardBucket bucket(*whole, choice.shard);
   Result<Base> base = read_base(bucket, *choice.base);
-  if (!base.ok()) return {Error{base.error()}, true};
-  const std::vector<PieceRun> plan = plan_of(*base, *choice.history);
-  const ListedPieces listed = find_large_pieces(bucket, *base, plan.back());
-  PieceReader reader(job.open, choice.shard, plan, listed);
+  if (!base.ok()) return {Error{base.error()}, Fault::kBase};
+  if (base->files.empty() || base->files.begin()->first.kind != aof::FileHeader::Kind::kLog)
+    return {damaged(choice.base->name(), "it lists no log"), Fault::kBase};
+  const std::vector<BaseFile> lacking = keep_whole_files(job.directory, *base);
+  const std::vector<PieceRun> stream = stream_after(*base, *choice.history);
+  const ListedPieces listed = find_large_pieces(bucket, *base, stream);
+  PieceReader reader(job.open, choice.shard, plan_of(lacking, stream), listed);
   Download running(job, reader);
-  if (const Status fetched = running.fetch_base(*choice.base, *base); !fetched.ok())
-    return {Error{fetched.error()}, !running.has_disk_failed()};
-  const Status fetched = running.fetch_stream(choice, *base, job.last_records);
-  if (!fetched.ok()) return {Error{fetched.error()}};
+  const auto failure = [&](const Status& failed, Fault usual) -> Downloaded {
+    return {Error{failed.error()}, running.has_disk_failed() ? Fault::kDisk : usual};
+  };
+  if (const Status fetched = running.fetch_base(*choice.base, *base, lacking); !fetched.ok())
+    return failure(fetched, Fault::kBase);
+  if (const Status fetched = running.fetch_stream(choice, *base, job.last_records); !fetched.ok())
+    return failure(fetched, Fault::kStream);
   return {running.time_reached(choice)};
 }
 

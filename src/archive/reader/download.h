@@ -1,4 +1,5 @@
-// download() fetches a base and the stream after it, and builds a log from them.
+// download() fetches a base and the stream after it, and builds a log from them. It resumes the
+// base of an earlier attempt in the same directory.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +21,11 @@ struct DownloadJob {
 };
 
 struct Downloaded {
+  enum class Fault : uint8_t { kNone, kBase, kStream, kDisk };
   // This is the Unix time whose data the log holds. It is earlier than the chosen time if the
   // history ends before that.
   Result<int64_t> time_ms;
-  bool is_base_at_fault = false;  // An earlier base may serve instead.
+  Fault fault = Fault::kNone;  // After kBase, an earlier base may serve instead.
 };
 
 Downloaded download(const DownloadJob& job);

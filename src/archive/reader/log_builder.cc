@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "archive/format/manifest_text.h"
 #include "base/files.h"
@@ -71,7 +72,7 @@ Status LogBuilder::begin_file(aof::FileName name, Bytes& bytes) {
     return Error{"it does not continue the file before"};
   close_file();
   header_ = *next;
-  salt_ = secure_random();
+  salt_ = std::exchange(next_salt_, std::nullopt).value_or(secure_random());
   next->salt = salt_;
   if (stream_) {
     next->from = stream_->from;

@@ -32,6 +32,7 @@ class LogBuilder {
 
   explicit LogBuilder(const aof::LogDirectory& directory) : directory_(directory) {}
 
+  void set_next_salt(uint64_t salt) { next_salt_ = salt; }  // Otherwise a file gets a random one.
   // Appends a piece to the log. `object` is its name, which an error about damage shows.
   Status add(const std::string& object, const Piece& piece);
   // Returns whether the last piece has completed exactly this file.
@@ -74,6 +75,7 @@ class LogBuilder {
   // -- the file that is being written
   Descriptor file_;
   uint64_t salt_ = 0;
+  std::optional<uint64_t> next_salt_;
   uint64_t written_ = 0;      // The file has so many bytes, and `output_` holds the next ones.
   uint64_t whole_bytes_ = 0;  // The last complete frame ends at this offset.
   std::string output_;

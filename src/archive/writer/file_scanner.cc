@@ -87,7 +87,8 @@ Result<FileScanner::Frames> FileScanner::scan(uint64_t offset, uint64_t bytes_ma
     if (found.end != first && records + frame.bytes - offset > bytes_max) break;
     RETURN_IF_ERROR(verify_records(records, frame));
     const bool holds_copies = (frame.flags & aof::FrameHeader::kCompactor) != 0;
-    if (!holds_copies) RETURN_IF_ERROR(scan_records(records, frame, found));
+    RETURN_IF_ERROR(holds_copies ? scan_copies(records, frame, found)
+                                 : scan_records(records, frame, found));
     found.end = records + frame.bytes;
   }
   return found;
@@ -126,6 +127,15 @@ Status FileScanner::scan_records(uint64_t begin, const aof::FrameHeader& frame, 
     if (is_change) found.changed_ms = std::max(found.changed_ms, frame.now_ms);
     at += head.bytes;
   }
+  return Ok{};
+}
+
+// The end of a compaction is alone in a small frame.
+Status FileScanner::scan_copies(uint64_t begin, const aof::FrameHeader& frame, Frames& found) {
+  if (frame.bytes > kReadStepBytes) return Ok{};
+  Result<Bytes> records = read(begin, frame.bytes);
+  RETURN_IF_ERROR(records);
+  found.compaction = std::max(found.compaction, aof::compaction_in({0, frame, *records}));
   return Ok{};
 }
 

@@ -9,6 +9,7 @@
 
 #include "archive/format/objects.h"
 #include "archive/format/running_sum.h"
+#include "persist/aof/reader/log_reader.h"
 
 namespace cobnut::archive {
 
@@ -20,6 +21,7 @@ class FileScanner {
     uint64_t end = 0;        // The last frame ends at this offset.
     int64_t changed_ms = 0;  // The latest change has this Unix time. It is 0 without a change.
     std::vector<Flush> flushes;
+    aof::CompactionEnd compaction;  // This is the last one that ends in them, or it is empty.
   };
 
   FileScanner() = default;
@@ -43,6 +45,7 @@ class FileScanner {
  private:
   Status verify_records(uint64_t begin, const aof::FrameHeader& frame);
   Status scan_records(uint64_t begin, const aof::FrameHeader& frame, Frames& found);
+  Status scan_copies(uint64_t begin, const aof::FrameHeader& frame, Frames& found);
   Error damage_at(uint64_t offset);
 
   RunningSum sum_;

@@ -6,7 +6,6 @@
 
 #include "archive/format/manifest_text.h"
 #include "archive/format/times.h"
-#include "archive/writer/inheritance.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "config/durations.h"
@@ -18,6 +17,7 @@ constexpr int64_t kIdleRoundMs = 100;
 constexpr int64_t kSyncPollMs = 5;
 constexpr int64_t kClockBackMostMs = 1000;
 constexpr int64_t kSaveSentEveryMs = 10'000, kSaveSentInBaseEveryMs = 1000;
+constexpr int64_t kFreeFilesEveryMs = 1000;
 constexpr uint64_t kBaseAfterLeastBytes = 1 << 20;
 constexpr uint64_t kSmallPiecesMax = 64;
 
@@ -100,34 +100,54 @@ Status HistoryWriter::open_history() {
   RETURN_IF_ERROR(await_sync(next_base_.end));
   RETURN_IF_ERROR(uploader_.retry([this] { return bucket_.announce(); }));
   RETURN_IF_ERROR(put_manifest());
-  RETURN_IF_ERROR(inherit());
-  begin_base();
+  Result<std::optional<Backlog>> backlog = inherit();
+  RETURN_IF_ERROR(backlog);
+  if (*backlog) {
+    begin_with(std::move(**backlog));
+  } else {
+    begin_base();
+  }
+  held_file_ = history_.end.file;
+  tail_.hold_stream_from(held_file_);
   RETURN_IF_ERROR(put_manifest());
   become(Phase::kFirstBase);
   return Ok{};
 }
 
-// Finds the parent, and the files that earlier histories have sent and the bucket still holds.
-Status HistoryWriter::inherit() {
+// Finds the parent, what it lacks, and the files that earlier histories have sent and the bucket
+// still holds. The cause of a gap in this process may lie in the backlog, so none is sent then.
+Result<std::optional<Backlog>> HistoryWriter::inherit() {
   Result<Catalog> catalog = uploader_.read<Catalog>();
   RETURN_IF_ERROR(catalog);
-  find_parent(history_, *catalog, next_base_, tail_);
-  report_beginning(*catalog);
-  health_.timeline.note_catalog(std::move(*catalog));
+  std::optional<Backlog> backlog = find_parent(history_, *catalog, next_base_, tail_);
+  const bool is_gap_counted = health_.has_counted_gap.exchange(false);
+  if (is_gap_counted) backlog.reset();
 
+  const bool borrows = backlog && backlog->continues_parent;
   base_.files = load_sent_files(tail_.directory());
-  if (base_.files.empty()) return Ok{};
-  Result<ListedPieces> listed = uploader_.read<ListedPieces>();
+  Result<ListedPieces> listed = ListedPieces{};
+  if (borrows || !base_.files.empty()) listed = uploader_.read<ListedPieces>();
   RETURN_IF_ERROR(listed);
   std::erase_if(base_.files, [&](const auto& file) {
     return listed->all.first_missing(file.second) || health_.has_damage(file.second);
   });
-  return Ok{};
+  if (borrows) {
+    RETURN_IF_ERROR(uploader_.retry([&]() -> Status {
+      auto base = borrow_base(bucket_, *catalog->find(history_.parent), *listed);
+      RETURN_IF_ERROR(base);
+      borrowed_base_ = std::move(*base);
+      return Ok{};
+    }));
+    if (!borrowed_base_) backlog.reset();
+  }
+  report_beginning(*catalog, !backlog && !is_gap_counted);
+  health_.timeline.note_catalog(std::move(*catalog));
+  return backlog;
 }
 
-// Only this history knows that an earlier process has left changes unsent. A history that has ended
-// in this process has counted its own gap.
-void HistoryWriter::report_beginning(const Catalog& catalog) {
+// Only this history knows that an earlier process has left changes unsent. A history that has broken
+// has counted its own gap.
+void HistoryWriter::report_beginning(const Catalog& catalog, bool leaves_gap) {
   const auto is_restorable = [](const auto& entry) { return entry.second.is_restorable(); };
   const ListedHistory* const parent = catalog.find(history_.parent);
   if (parent == nullptr && std::ranges::any_of(catalog.histories, is_restorable)) {
@@ -135,14 +155,34 @@ void HistoryWriter::report_beginning(const Catalog& catalog) {
                  "the archive holds other data, which this server does not continue. If it has "
                  "lost them, restore them: see --list-archive");
   }
-  const bool is_counted = health_.has_counted_gap.exchange(false);
-  if (parent == nullptr || is_counted || history_.leaves_ms >= history_.since_ms) return;
-  if (parent->end_reason != EndReason::kOpen) return;
+  if (parent == nullptr || !leaves_gap || parent->end_reason == EndReason::kBroken) return;
+  const int64_t from_ms = std::max(parent->until_ms + 1, history_.leaves_ms);
+  if (from_ms >= history_.since_ms) return;
   health_.gaps++;
   log::warning("archive", "the history %s lacks its last changes, so there is a gap from %s to %s",
-               parent->name.c_str(),
-               utc_text(std::max(parent->until_ms, history_.leaves_ms)).c_str(),
+               parent->name.c_str(), utc_text(from_ms).c_str(),
                utc_text(history_.since_ms).c_str());
+}
+
+// With a borrowed base, the one that the log has listed is the second. Otherwise the first base has
+// the listed files as they were before the backlog.
+void HistoryWriter::begin_with(Backlog backlog) {
+  next_point_ = published_;
+  stream_phase_ = StreamPhase::kSending;
+  history_.end = backlog.from;
+  history_.end_salt = backlog.salt;
+  if (borrowed_base_) {
+    base_id_.number++;
+  } else {
+    const aof::FileName last{.number = backlog.from.file};
+    tail_.hold_stream_from(last.number);
+    for (aof::FileName name{.number = last.number + 1}; next_base_.files.erase(name); name.number++)
+      tail_.release_from_cut(name);
+    next_base_.files[last] = backlog.from.byte;
+    next_base_.end.offset = backlog.from;
+    begin_base();
+  }
+  base_id_.time_ms = backlog.time_ms;
 }
 
 Status HistoryWriter::run_round() {
@@ -170,6 +210,7 @@ Status HistoryWriter::run_round() {
   if (!has_work) scanner_.close();
   RETURN_IF_ERROR(answer_other_master(now_ms));
   RETURN_IF_ERROR(leave_sign(progress));
+  RETURN_IF_ERROR(free_sent_files());
   return pause_(has_work ? 0 : kIdleRoundMs);
 }
 
@@ -278,7 +319,8 @@ Status HistoryWriter::advance_stream() {
   }
   if (at.file < to.file && at.byte >= scanner_.size()) {
     at = {at.file + 1, 0};
-    tail_.release_stream_before(at.file);
+    RETURN_IF_ERROR(scanner_.open(tail_, {.number = at.file}));
+    history_.end_salt = scanner_.header().salt;
   }
   if (at != to) return Ok{};
   return reach_next_point();
@@ -312,6 +354,7 @@ void HistoryWriter::note_frames(const FileScanner::Frames& frames) {
 
 Status HistoryWriter::reach_next_point() {
   stream_phase_ = StreamPhase::kIdle;
+  if (borrowed_base_) RETURN_IF_ERROR(put_borrowed_base());
   if (base_phase_ == BasePhase::kAwaitingStream && next_base_.end.offset == history_.end)
     begin_base();
   if (!is_manifest_due(next_point_)) return Ok{};
@@ -375,11 +418,24 @@ Status HistoryWriter::put_manifest() {
   const VersionId id{history_.name, version_};
   RETURN_IF_ERROR(uploader_.put(id.name(), encode_history(id, history_)));
   health_.timeline.note_manifest(history_);
+  if (phase_ != Phase::kOpening && !borrowed_base_) {
+    held_file_ = history_.end.file;
+    tail_.hold_stream_from(held_file_);
+  }
   if (version_ > History::kVersionsKept) {
     const VersionId old{history_.name, version_ - History::kVersionsKept};
     static_cast<void>(bucket_.remove(old.name()));  // If this fails, the pruner removes it later.
   }
   return Ok{};
+}
+
+// After a kill, the next history continues where the last manifest ends. So a sent file stays until
+// a manifest counts it, and one is written early if such a file takes up room.
+Status HistoryWriter::free_sent_files() {
+  const bool may_free = history_.end.file > held_file_ && tail_.held_bytes() > 0 && !borrowed_base_;
+  if (!may_free || monotonic_clock_ms() - version_ms_ < kFreeFilesEveryMs) return Ok{};
+  RETURN_IF_ERROR(check_last_manifest());
+  return put_manifest();
 }
 
 // ---- bases
@@ -437,6 +493,14 @@ void HistoryWriter::begin_base() {
   base_phase_ = BasePhase::kSending;
 }
 
+Status HistoryWriter::put_borrowed_base() {
+  const std::string name = base_id_.name();
+  RETURN_IF_ERROR(uploader_.put(name, encode_base(name, *borrowed_base_)));
+  history_.newest_base = base_id_;
+  borrowed_base_.reset();
+  return put_manifest();
+}
+
 // Skips the files that the archive has, and sends one piece of the first that it lacks.
 Status HistoryWriter::advance_base() {
   while (!unsent_files_.empty()) {
@@ -454,7 +518,8 @@ Status HistoryWriter::advance_base() {
     tail_.release_from_cut(name);
     unsent_files_.erase(name);
   }
-  return finish_base();
+  const bool has_backlog = history_.end < published_.end.offset;
+  return has_backlog ? Status(Ok{}) : finish_base();
 }
 
 Status HistoryWriter::finish_base() {
@@ -472,6 +537,7 @@ Status HistoryWriter::finish_base() {
   health_.bases++;
   health_.recover(Health::kHistory);
   if (is_first) {
+    tail_.forget_break();
     log::info("archive", "the history %s can be restored: parent=%s", history_.name.c_str(),
               history_.parent.empty() ? "none" : history_.parent.c_str());
   }

@@ -29,15 +29,20 @@
 //                       the stream has reached the end of those files
 //
 // The first base begins in kRequested, because the source has asked for it already.
+//
+// If the parent lacks changes, the stream begins with that backlog, and the history gets a base from
+// before it (L12). No base is listed until the stream has reached the beginning of the history.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "archive/shard_bucket.h"
 #include "archive/writer/history_source.h"
+#include "archive/writer/inheritance.h"
 #include "archive/writer/uploader.h"
 
 namespace cobnut::archive {
@@ -90,8 +95,9 @@ class HistoryWriter {
   Status work_in_phase();
   Status await_first_base();
   Status open_history();
-  Status inherit();
-  void report_beginning(const Catalog& catalog);
+  Result<std::optional<Backlog>> inherit();
+  void report_beginning(const Catalog& catalog, bool leaves_gap);
+  void begin_with(Backlog backlog);
   Status run_round();
   Status send_pieces(const Progress& progress);
   void end_if_clock_went_back(int64_t now_ms);
@@ -114,6 +120,7 @@ class HistoryWriter {
   Status publish(const Point& point);
   Status check_last_manifest();
   Status put_manifest();
+  Status free_sent_files();
   void save_progress(int64_t every_ms);
 
   // -- bases
@@ -121,6 +128,7 @@ class HistoryWriter {
   void request_base();
   void receive_base();
   void begin_base();
+  Status put_borrowed_base();
   Status advance_base();
   Status finish_base();
   ArchivedFiles known_files() const;
@@ -146,9 +154,11 @@ class HistoryWriter {
   StreamPhase stream_phase_ = StreamPhase::kIdle;
   Upload stream_;
   Point next_point_;
+  uint32_t held_file_ = 0;  // The log holds the stream from this file on.
   ArchivedFiles streamed_;  // The stream has sent these parts of files since the last base began.
 
   BasePhase base_phase_ = BasePhase::kRequested;
+  std::optional<Base> borrowed_base_;  // It waits until the stream has sent the backlog.
   aof::LogCut next_base_;
   Upload base_upload_;
   BaseId base_id_;  // It names the base that is being sent, or else the last one.

@@ -66,12 +66,13 @@ bool follows_master(const Server& server) {
   return replication != nullptr && replication->stats().link == LinkState::kConnected;
 }
 
-LiveHistory::LiveHistory(Server& server, aof::AofManager& log)
+LiveHistory::LiveHistory(Server& server, aof::AofManager& log, std::shared_ptr<aof::LogTail> tail)
     : server_(server),
       log_(log),
       role_epoch_(server.replication.role_epoch.load()),
       name_(new_history_name(wall_clock_ms())),
-      shard_(shard_of(server)) {}
+      shard_(shard_of(server)),
+      tail_(std::move(tail)) {}
 
 std::optional<EndReason> LiveHistory::reason_not_to_begin() {
   if (server_.lifecycle.phase() > Phase::kServing) return EndReason::kStopped;

@@ -29,7 +29,7 @@ bool follows_master(const Server& server);  // It is a replica, and its link is 
 
 class LiveHistory final : public HistorySource {
  public:
-  LiveHistory(Server& server, aof::AofManager& log);
+  LiveHistory(Server& server, aof::AofManager& log, std::shared_ptr<aof::LogTail> tail);
 
   // Adds the history's name to the list of ancestors that the data carry (L4), and asks for the
   // first base. If the server cannot archive any more, it ends the history instead.
@@ -68,7 +68,7 @@ class LiveHistory final : public HistorySource {
   aof::AofManager& log_;
   const uint64_t role_epoch_;  // The history ends when the server's epoch differs from this one.
   const std::string name_, shard_;
-  const std::shared_ptr<aof::LogTail> tail_ = std::make_shared<aof::LogTail>();
+  const std::shared_ptr<aof::LogTail> tail_;
   std::atomic<bool> has_other_master_{false};
 
   mutable Mutex mutex_;

@@ -32,7 +32,7 @@ struct PruningPass {
 
   // Keeps the pieces of this base, and all that the history has sent or will send after it (L6).
   void keep_from(const std::string& history, const Base& base) {
-    needed.add(base.files);
+    needed.add(base);
     needed.add_from({{history, Series::Kind::kStream}, base.next_stream_piece});
     needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
   }
@@ -95,7 +95,8 @@ struct PruningPass {
   }
 
   // A base that is missing or damaged needs no pieces, so the next base decides. Without any
-  // readable base, all of the history's own pieces stay.
+  // readable base, all of the history's own pieces stay. The base after a borrowed one may use other
+  // pieces of the parent, so both count.
   Status keep_pieces(const ListedHistory& history, std::set<BaseId>::const_iterator first_kept) {
     for (auto id = first_kept; id != history.bases.end(); ++id) {
       auto object = bucket.get(id->name());
@@ -103,9 +104,10 @@ struct PruningPass {
       Result<Base> base = decode_base(id->name(), object->value_or(""));
       if (base.ok()) {
         keep_from(history.name, *base);
-        return Ok{};
+        if (base->borrowed_stream.empty()) return Ok{};
+      } else if (!history.is_readable) {
+        return Error{base.error()};  // It may have a newer format.
       }
-      if (!history.is_readable) return Error{base.error()};  // It may have a newer format.
     }
     keep_from(history.name, {});
     return Ok{};

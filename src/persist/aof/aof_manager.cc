@@ -91,7 +91,12 @@ Status AofManager::load_at_start(DumpSaver& saver) {
   }
   auto directory = LogDirectory::open(directory_of(options));
   RETURN_IF_ERROR(directory);
-  LogTail::remove_links(directory_of(options));
+  if (options.archive_url.empty()) {
+    LogTail::remove_links(directory_of(options));
+  } else {
+    inherited_tail_ = LogTail::inherit(directory_of(options));
+    writer_.set_first_tail(inherited_tail_);
+  }
   post_with_all_shards(server_, [this] { keep_locations(true); }).wait();
   if (is_dump_newer(options, directory_of(options)))
     return load_dump_instead(options, saver, std::move(*directory));
@@ -104,7 +109,8 @@ Status AofManager::load_at_start(DumpSaver& saver) {
   const bool was_turned_off = read_off_mark(directory_of(options)).last != 0;
   if ((*directory)->free_bytes() < std::max(options.min_free_disk, kShortDiskBytes))
     cut_unfinished_copies(**directory);
-  auto begun = load_log(server_, directory_of(options), {.read = how, .then = then});
+  auto begun = load_log(server_, directory_of(options),
+                        {.read = how, .then = then, .tail = inherited_tail_.get()});
   RETURN_IF_ERROR(begun);
   if (begun->log_id != 0) {
     if (!server_.aof.lacks_keys.load()) checkpoint_ = begun->checkpoint;

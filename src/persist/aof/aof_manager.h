@@ -36,6 +36,8 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   bool is_snapshot() const { return is_snapshot_; }  // load_at_start() has read a log snapshot
   // The last step of a start. The next start takes the log for this server's own.
   void unmark_snapshot();
+  // Returns once the tail that holds what an earlier process has not archived, or else nullptr.
+  std::shared_ptr<LogTail> take_inherited_tail() { return std::move(inherited_tail_); }
   void tick();  // ten times a second
   // Waits until the log has all keys, before a shutdown. An error: the disk does not take them.
   Status finish_first_compaction();
@@ -125,6 +127,7 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   std::string dump_at_start_;
   std::optional<ReplicationCheckpoint> checkpoint_;
   bool is_snapshot_ = false;
+  std::shared_ptr<LogTail> inherited_tail_;
   DirectoryId directory_id_;  // the caller of begin_log() or follow() owns it
   mutable Mutex mutex_;
   std::string path_ GUARDED_BY(mutex_);  // empty: no directory was opened yet

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from tests.harness import archive, programs, until
 from tests.harness.archive import await_archived, time_text
-from tests.harness.fixtures.log import LOGGED
+from tests.harness.fixtures.log import LOGGED, LogNode
 from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.marks import sanitized
 from tests.harness.preload import DISK_FULL, SYNCS_FAIL, SYNCS_HANG
@@ -139,6 +139,31 @@ def test_interrupted(fixture: ArchiveFixture) -> None:
     assert (target.data_log / "snapshot").is_dir(), "the log lacks the mark of a backup"
     target.restart(target.kill).close()
     assert_same(state_of(target), state_of(node), "the second restore")
+
+
+def test_restore_resumes(fixture: ArchiveFixture) -> None:
+    """a repeated restore fetches no file again that a failed one has completed, unless another archive gave it"""
+    def fail_midway(node: LogNode) -> list[pathlib.Path]:
+        fixture.write(node, 50)
+        node.compact_generations()
+        fixture.write(node, 50)
+        node.flags += ["--archive-url", str(url := fixture.mount / node.name)]
+        node.restart(node.terminate).close()
+        await_archived(node)
+        pieces = sorted(url.glob("data/*/base-*"), key=lambda path: (len(path.name), path.name))
+        pieces[-2].rename(hidden := fixture.volume / "hidden")
+        assert archive.try_restore(fixture.binary, url, target.folder).returncode == 1
+        hidden.rename(pieces[-2])
+        return pieces
+
+    target, other, node = fixture.target, fixture.logged(), fixture.logged()
+    fail_midway(other)
+    for piece in fail_midway(node)[:-3]:
+        piece.unlink()
+    run = archive.try_restore(fixture.binary, fixture.mount / node.name, target.folder)
+    assert run.returncode == 0 and "resuming" in run.stderr, run
+    target.restart(target.kill).close()
+    assert_same(state_of(target), state_of(node), run)
 
 
 def test_failing_disk_of_restore(fixture: ArchiveFixture) -> None:

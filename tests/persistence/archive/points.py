@@ -69,27 +69,6 @@ def test_forms_of_until(fixture: ArchiveFixture) -> None:
     assert time_text(fixture.listing().spans[0].first_ms) in fixture.refusal("--until", "2024-07-01 10:00Z")
 
 
-def test_gap_after_kill(fixture: ArchiveFixture) -> None:
-    """changes that a killed server has not sent leave a gap, whose times are refused with the nearest points"""
-    node = fixture.archiving()
-    before = fixture.archived_point(node)
-    with fixture.away():
-        fixture.write(node)
-        missed = fixture.point(node)
-        fixture.write(node)
-        node.compact()
-        node.kill()
-    node.restart(node.kill).close()
-    fixture.check_newest(node)
-    assert archive_info(node)["gaps"] == "1" and "there is a gap" in node.log()
-    (first_ms, last_ms), = fixture.listing().gaps
-    error = fixture.refusal("--until", time_text(missed.time_ms))
-    assert first_ms < missed.time_ms < last_ms and time_text(first_ms) in error and time_text(last_ms) in error, error
-    fixture.check_points(before)
-    restored_by(fixture.try_restore("--until", time_text(first_ms)))
-    fixture.check(state_of(node), "--until", time_text(last_ms))
-
-
 def test_idle(fixture: ArchiveFixture) -> None:
     """an idle server sends no piece, and its idle time can be restored, also after a kill and a restart"""
     node = fixture.archiving()

@@ -4,7 +4,7 @@ from __future__ import annotations
 import contextlib
 import random
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import Server, until
@@ -13,6 +13,7 @@ from tests.harness.loads.all_types import key_of
 from tests.harness.marks import sanitized
 from tests.harness.requests import Request, lines, run
 from tests.harness.runner import Counts
+from tests.harness.values import await_sync
 
 from .fixture import ArchiveFixture, Point, assert_same, state_of
 
@@ -25,7 +26,8 @@ RESTORES_FOR_HISTORY = 4
 class Timeline:
     """Clients write in bursts, and each pause between two is a point. Compactions go on in the pauses."""
 
-    def __init__(self, fixture: ArchiveFixture, seed: int) -> None:
+    def __init__(self, fixture: ArchiveFixture, seed: int, replicas: Callable[[], Sequence[Server]] = list) -> None:
+        self.replicas = replicas
         self.fixture, self.load, self.dice = fixture, fixture.load, fixture.load.dice
         self.dice.seed(seed)
         self.archived: list[Point] = []
@@ -58,6 +60,8 @@ class Timeline:
         with contextlib.ExitStack() as stack, ThreadPoolExecutor(CLIENTS) as pool:
             clients = [stack.enter_context(server.connect()) for _ in pipelines]
             list(pool.map(lambda client, requests: client.call_all(requests), clients, pipelines))
+            for replica in self.replicas():  # A successor's backlog has the times of its own AOF.
+                await_sync(server, replica)
             first_ms = self.fixture.now_ms()
         self.counts["points amid a compaction"] += server.info("persistence")["aof_rewrite_in_progress"] == "1"
         state = state_of(server)
@@ -103,7 +107,8 @@ def failovers(fixture: ArchiveFixture, seed: int) -> Counts:
         until("another member is the master", lambda: group.master() is not old)
 
     group = fixture.group()
-    return Timeline(fixture, seed).run(group.await_whole, [hand_over, lambda: group.kill_master().restart()])
+    timeline = Timeline(fixture, seed, group.replicas)
+    return timeline.run(group.await_whole, [hand_over, lambda: group.kill_master().restart()])
 
 
 @sanitized

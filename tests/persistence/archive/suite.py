@@ -7,12 +7,13 @@ import functools
 from tests.harness import Runner, Suite
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import damage, features, formats, into, masters, outages, owners, points, random_times, releases, retention
+from . import (backlogs, damage, features, formats, into, masters, outages, owners, points, random_times, releases,
+               retention)
 from .fixture import ArchiveFixture
 
-RANDOM = [random_times.restarts, random_times.failovers, owners.drills]
+RANDOM = [random_times.restarts, random_times.failovers, owners.drills, backlogs.random_outages]
 SCENARIOS = named(RANDOM) | tests_in(random_times, points, masters, damage, outages, features, retention, formats,
-                                     releases, owners, into)
+                                     releases, owners, into, backlogs)
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 1 --samples 3", seconds=60)
 
 

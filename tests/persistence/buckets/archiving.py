@@ -7,6 +7,7 @@ import pathlib
 import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Mapping
 
 from tests.harness import WAIT_SECONDS, Fixture, Server, until
@@ -100,6 +101,46 @@ def test_rclone_behind_proxy(fixture: Fixture) -> str:
 def test_seaweedfs_behind_proxy(fixture: Fixture) -> str:
     """the same with SeaweedFS"""
     return check_behind_proxy(fixture, start_seaweedfs(fixture), 5)
+
+
+def check_restarts_during_outage(fixture: Fixture, port: int) -> None:
+    proxy = FaultyProxy(fixture, port, share=0)
+    endpoint, expected = ["--archive-endpoint", proxy.url], {}
+    server = fixture.add(Server(fixture.binary, [*flags_for(proxy.url), "--dir", fixture.folder], environment=KEYS))
+    server.connect().close()
+    await_archived(server)
+    proxy.gate.clear()
+    for end in (server.kill, server.terminate, server.kill):
+        write_some(server)
+        time_ms = time.time_ns() // 1_000_000 + 1
+        expected[time_ms] = contents(server)
+        until("the clock has advanced", lambda: time.time_ns() // 1_000_000 > time_ms)
+        write_some(server)
+        server.ask("BGREWRITEAOF")
+        until("the AOF is rewritten", lambda: server.info("persistence")["aof_rewrites"] != "0")
+        end()
+        server.start()
+        server.connect().close()
+    proxy.gate.set()
+    await_archived(server)
+    assert not Listing(command(fixture, "--list-archive", URL, *endpoint)).gaps
+    for time_ms, wanted in expected.items():
+        folder = tempfile.mkdtemp(dir=fixture.folder)
+        command(fixture, "--restore", URL, "--until", str(time_ms), "--exact", "--dir", folder, *endpoint)
+        with fixture.running(["--appendonly", "yes", "--dir", folder]) as restored:
+            assert contents(restored) == wanted
+
+
+@long
+def test_outage_of_rclone(fixture: Fixture) -> None:
+    """kills and a stop while the proxy holds all requests leave no gap"""
+    check_restarts_during_outage(fixture, start_rclone(fixture))
+
+
+@long
+def test_outage_of_seaweedfs(fixture: Fixture) -> None:
+    """the same with SeaweedFS"""
+    check_restarts_during_outage(fixture, start_seaweedfs(fixture))
 
 
 def test_secrets(fixture: Fixture) -> None:

@@ -20,6 +20,7 @@
 #include "persist/aof/files/log_newest.h"
 #include "persist/aof/replay/log_applier.h"
 #include "persist/aof/replay/log_replay.h"
+#include "persist/aof/writer/log_tail.h"
 #include "persist/snapshot/dump_file.h"
 
 namespace cobnut::aof {
@@ -63,7 +64,7 @@ Status name_provisional_files(const std::string& directory, const LogReader& rea
 
 // Leaves only what counts, in an order that can be broken off anywhere: the next start comes to the
 // same end.
-Status tidy(const std::string& directory, const LogReader& reader) {
+Status tidy(const std::string& directory, const LogReader& reader, LogTail* tail) {
   RETURN_IF_ERROR(name_provisional_files(directory, reader));
   RETURN_IF_ERROR(name_what_stays(directory, reader));
   std::vector<uint32_t> left_out = reader.left_out();
@@ -88,6 +89,8 @@ Status tidy(const std::string& directory, const LogReader& reader) {
     if (errno != 0) return start_error("sync", path);
   }
   for (const uint32_t number : reader.needless()) {
+    if (tail != nullptr && number < reader.from())
+      tail->before_delete(directory, {.number = number});
     if (unlink(reader.path_of(number).c_str()) != 0 && errno != ENOENT)
       return start_error("remove", reader.path_of(number));
   }
@@ -188,7 +191,7 @@ Result<LoadedLog> load_log(Server& server, const std::string& directory,
   const OptionsReadGuard reads(server.options);  // for the threads of `replay`, too
   LogReplay replay(server, reader, how.read.on_corruption == OnCorruption::kSkip);
   RETURN_IF_ERROR(apply_all(server, reader, replay));
-  RETURN_IF_ERROR(tidy(directory, reader));
+  RETURN_IF_ERROR(tidy(directory, reader, how.tail));
   server.compression.end_loading();
   demote_loaded(server, server.shards.all());  // each thread could only demote its own values
   const LoadedLog begun = begun_after(reader, replay);

@@ -33,11 +33,14 @@ struct LoadedLog {
   std::string removals;                     // LogApplier::removals()
 };
 
+class LogTail;
+
 struct LogLoadOptions {
   ReadOptions read;
   // load_log() calls it last, while all shards are still held. A listener that begins here misses
   // no change. The first changes are those of keys that expired while the server was away.
   std::function<Status(const LoadedLog&)> then;
+  LogTail* tail = nullptr;  // It hears of the files that a compaction has left to be deleted.
 };
 
 // The seed of the key hash that the newest file names; nothing: there is no log. The log keeps its

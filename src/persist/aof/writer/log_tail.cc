@@ -16,7 +16,8 @@ namespace cobnut::aof {
 namespace {
 
 constexpr char kLinkDirectory[] = "/archive";
-constexpr int kLinkDirectoryMode = 0750;
+constexpr char kBreakMark[] = "/broken";
+constexpr int kLinkDirectoryMode = 0750, kBreakMarkMode = 0640;
 constexpr uint64_t kLinkMarginLeastBytes = 32 << 20;  // the log's growth between two checks
 constexpr size_t kUnlinksPerCheckMax = 32;
 
@@ -24,15 +25,46 @@ std::string path_in(const std::string& directory, FileName name) {
   return directory + "/" + file_name(name.number, name.kind);
 }
 
+std::vector<FileName> files_in(const std::string& directory) {
+  std::vector<FileName> names;
+  for (const FileHeader::Kind kind : {FileHeader::Kind::kLog, FileHeader::Kind::kKept}) {
+    std::vector<uint32_t> numbers;
+    numbers_in(directory, &numbers, kind);
+    for (const uint32_t number : numbers) names.push_back({kind, number});
+  }
+  return names;
+}
+
 }  // namespace
 
 void LogTail::remove_links(const std::string& log_directory) {
   const std::string directory = log_directory + kLinkDirectory;
-  for (const FileHeader::Kind kind : {FileHeader::Kind::kLog, FileHeader::Kind::kKept}) {
-    std::vector<uint32_t> numbers;
-    numbers_in(directory, &numbers, kind);
-    for (const uint32_t number : numbers) unlink(path_in(directory, {kind, number}).c_str());
+  for (const FileName name : files_in(directory)) unlink(path_in(directory, name).c_str());
+}
+
+// No link may hide a file that the log has, or will make.
+std::shared_ptr<LogTail> LogTail::inherit(const std::string& log_directory) {
+  const std::string directory = log_directory + kLinkDirectory;
+  if (access(directory.c_str(), F_OK) != 0) return nullptr;
+  std::vector<uint32_t> present;
+  numbers_in(log_directory, &present);
+  auto tail = std::make_shared<LogTail>();
+  const MutexLock lock(tail->mutex_);
+  tail->log_directory_ = log_directory;
+  tail->stream_from_ = 0;
+  for (const FileName name : files_in(directory)) {
+    const std::string path = path_in(directory, name);
+    const bool was_deleted = name.kind == FileHeader::Kind::kLog && !present.empty() &&
+                             name.number < present.back() &&
+                             !std::ranges::binary_search(present, name.number);
+    if (struct stat about{}; was_deleted && stat(path.c_str(), &about) == 0) {
+      tail->links_[name] = static_cast<uint64_t>(about.st_size);
+      tail->held_bytes_ += tail->links_[name];
+    } else {
+      unlink(path.c_str());
+    }
   }
+  return tail;
 }
 
 // ---- the writer
@@ -40,9 +72,9 @@ void LogTail::remove_links(const std::string& log_directory) {
 void LogTail::note_cut(const std::string& log_directory, Result<LogCut> cut) {
   const MutexLock lock(mutex_);
   if (is_broken()) return;
-  if (cut.ok() && log_directory_.empty()) {
+  if (cut.ok() && !has_cut_.exchange(true)) {
     log_directory_ = log_directory;
-    stream_from_ = cut->end.offset.file;
+    stream_from_ = std::min(stream_from_, cut->end.offset.file);
     mkdir((log_directory + kLinkDirectory).c_str(), kLinkDirectoryMode);  // else link() will fail
   }
   if (cut.ok()) {
@@ -54,12 +86,20 @@ void LogTail::note_cut(const std::string& log_directory, Result<LogCut> cut) {
 
 void LogTail::note_written(const LogEnd& end) {
   const MutexLock lock(written_mutex_);
-  if (!is_broken()) written_ = end;
+  if (has_cut_.load() && !is_broken()) written_ = end;
 }
 
 void LogTail::note_break() {
   const MutexLock lock(written_mutex_);
   is_broken_.store(true);
+}
+
+void LogTail::note_hidden_break(const std::string& log_directory) {
+  const MutexLock lock(mutex_);
+  note_break();
+  const std::string path = log_directory + kLinkDirectory + kBreakMark;
+  const int mark = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, kBreakMarkMode);
+  if (mark >= 0) close(mark);
 }
 
 // The number of a kept file may come again, so an existing link stays.
@@ -111,9 +151,16 @@ void LogTail::release_from_cut(FileName name) {
   unlink_needless(SIZE_MAX);
 }
 
-void LogTail::release_stream_before(uint32_t file) {
+void LogTail::release_cuts() {
   MutexLock lock(mutex_);
-  stream_from_ = std::max(stream_from_, file);
+  cut_files_.clear();
+  lock.unlock();
+  unlink_needless(SIZE_MAX);
+}
+
+void LogTail::hold_stream_from(uint32_t file) {
+  MutexLock lock(mutex_);
+  if (stream_from_ != UINT32_MAX) stream_from_ = file;
   lock.unlock();
   unlink_needless(SIZE_MAX);
 }
@@ -125,12 +172,22 @@ void LogTail::release_all() {
   unlink_needless(SIZE_MAX);
 }
 
+bool LogTail::follows_hidden_break() const {
+  return access((directory() + kBreakMark).c_str(), F_OK) == 0;
+}
+
+// The mutex keeps a new break from creating the mark between the check and the deletion.
+void LogTail::forget_break() {
+  const MutexLock lock(mutex_);
+  if (!is_broken()) unlink((log_directory_ + kLinkDirectory + kBreakMark).c_str());
+}
+
 // ---- the disk
 
 bool LogTail::is_needed(FileName name) const {
-  return cut_files_.contains(name) ||
-         (name.kind == FileHeader::Kind::kLog && name.number >= stream_from_ &&
-          name.number <= written().offset.file);
+  if (cut_files_.contains(name)) return true;
+  if (name.kind != FileHeader::Kind::kLog || name.number < stream_from_) return false;
+  return !has_cut_.load() || name.number <= written().offset.file;
 }
 
 void LogTail::need_nothing() {

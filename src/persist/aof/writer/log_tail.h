@@ -1,6 +1,7 @@
 // Lets another thread read the log's files while they are written and compacted. The writer never
 // waits for that reader. Before it deletes a file that the reader still needs, it makes a hard link
-// in log/archive. If these links threaten the disk's reserve, the reader loses them all.
+// in log/archive. If these links threaten the disk's reserve, the reader loses them all. The links
+// to files N.log outlive the process, so that the next one can send what this one could not.
 //
 // Any thread.
 #pragma once
@@ -8,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -44,12 +46,17 @@ class LogTail {
  public:
   // Deletes the links that an earlier process has left in this log.
   static void remove_links(const std::string& log_directory);
+  // Takes over its links to files N.log instead. The tail then holds every file of the stream,
+  // until its reader says where it begins. It is nullptr if this log has never had a reader.
+  static std::shared_ptr<LogTail> inherit(const std::string& log_directory);
 
   // -- the writer
   // The reader needs the files of each cut, and the whole stream after the first.
   void note_cut(const std::string& log_directory, Result<LogCut> cut);
   void note_written(const LogEnd& end);
   void note_break();  // Later frames do not continue a complete log.
+  // The same, if the headers of the files will not show it. A later process must know it too.
+  void note_hidden_break(const std::string& log_directory);
   void before_delete(const std::string& log_directory, FileName name);
 
   // -- the reader
@@ -59,8 +66,13 @@ class LogTail {
   std::string directory() const;    // log/archive. REQUIRES: a cut was made
   Result<int> open(FileName name);  // REQUIRES: it is needed, and has its final name (W2)
   void release_from_cut(FileName name);
-  void release_stream_before(uint32_t file);
+  void release_cuts();
+  // REQUIRES: no file from that one on has been released.
+  void hold_stream_from(uint32_t file);
   void release_all();
+  // Returns whether an earlier tail has had a hidden break, until a reader calls forget_break().
+  bool follows_hidden_break() const;
+  void forget_break();
 
   // -- the disk
   void keep_reserve(uint64_t min_free_bytes);  // Call it ten times a second.
@@ -75,6 +87,7 @@ class LogTail {
   // Loops take only this one, so they never wait for a system call of the reader.
   mutable Mutex written_mutex_;
   LogEnd written_ GUARDED_BY(written_mutex_);
+  std::atomic<bool> has_cut_{false};
   std::atomic<bool> is_broken_{false};
   std::atomic<uint64_t> held_bytes_{0};
 

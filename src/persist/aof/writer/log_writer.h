@@ -127,6 +127,7 @@ class LogWriter final : public Mailbox {
   void back_up(const std::string& name, AppendOnlyLog::Done done);  // as AppendOnlyLog::back_up()
   // `tail` soon gets a cut, or why there is none. From then on it is the one tail of the log.
   void cut(const std::shared_ptr<LogTail>& tail);
+  void set_first_tail(std::shared_ptr<LogTail> tail);  // REQUIRES: begin() has not been called.
   void break_tail();
 
   // -- for the compactor, any thread

@@ -270,13 +270,20 @@ void LogWriter::cut(const std::shared_ptr<LogTail>& tail) {
   });
 }
 
+void LogWriter::set_first_tail(std::shared_ptr<LogTail> tail) {
+  ASSERT(!runs());
+  const MutexLock guard(mutex_);
+  tail_ = std::move(tail);
+}
+
 void LogWriter::break_tail() {
-  const auto now = [this] {
+  {
     const MutexLock guard(mutex_);
     if (tail_ != nullptr) tail_->note_break();
-  };
-  now();
-  ask(now);  // A first cut may be under way.
+  }
+  ask([this] {  // A first cut may be under way, so this may be another tail.
+    if (tail_ != nullptr) tail_->note_hidden_break(directory_->path());
+  });
 }
 
 Result<LogCut> LogWriter::cut_now() {
