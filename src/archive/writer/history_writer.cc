@@ -145,8 +145,8 @@ Result<std::optional<Backlog>> HistoryWriter::inherit() {
   return backlog;
 }
 
-// Only this history knows that an earlier process has left changes unsent. A history that has broken
-// has counted its own gap.
+// Only this history knows that an earlier process has left changes unsent. A history that has
+// broken has counted its own gap.
 void HistoryWriter::report_beginning(const Catalog& catalog, bool leaves_gap) {
   const auto is_restorable = [](const auto& entry) { return entry.second.is_restorable(); };
   const ListedHistory* const parent = catalog.find(history_.parent);

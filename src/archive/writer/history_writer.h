@@ -30,8 +30,9 @@
 //
 // The first base begins in kRequested, because the source has asked for it already.
 //
-// If the parent lacks changes, the stream begins with that backlog, and the history gets a base from
-// before it (L12). No base is listed until the stream has reached the beginning of the history.
+// If the parent lacks changes, the stream begins with that backlog, and the history gets a base
+// from before it (L12). No base is listed until the stream has reached the beginning of the
+// history.
 #pragma once
 
 #include <atomic>

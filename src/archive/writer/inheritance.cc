@@ -72,7 +72,8 @@ class Departure {
     changed_ms_ = first_base_.time_ms;
   }
 
-  // The parent's clock may have gone back before a break, and its log may have lacked keys after it.
+  // The parent's clock may have gone back before a break, and its log may have lacked keys after
+  // it.
   bool may_continue_parent() const {
     return parent_.end_reason != EndReason::kBroken && !tail_.follows_hidden_break();
   }

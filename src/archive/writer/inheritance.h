@@ -16,8 +16,8 @@ struct Backlog {
   aof::LogOffset from;
   uint64_t salt = 0;    // The file of `from` has this salt.
   int64_t time_ms = 0;  // The parent can restore all earlier times.
-  // The parent's stream ends at `from`, so its newest base serves. Otherwise the parent was sent from
-  // another log, and the files of the first base were a complete log at `from`.
+  // The parent's stream ends at `from`, so its newest base serves. Otherwise the parent was sent
+  // from another log, and the files of the first base were a complete log at `from`.
   bool continues_parent = false;
 };
 

@@ -95,8 +95,8 @@ struct PruningPass {
   }
 
   // A base that is missing or damaged needs no pieces, so the next base decides. Without any
-  // readable base, all of the history's own pieces stay. The base after a borrowed one may use other
-  // pieces of the parent, so both count.
+  // readable base, all of the history's own pieces stay. The base after a borrowed one may use
+  // other pieces of the parent, so both count.
   Status keep_pieces(const ListedHistory& history, std::set<BaseId>::const_iterator first_kept) {
     for (auto id = first_kept; id != history.bases.end(); ++id) {
       auto object = bucket.get(id->name());

@@ -44,20 +44,6 @@ TEST_CASE_FIXTURE(PruningTest, "pruning keeps what a point within archive-keep n
     CHECK(has(old));
     CHECK(archive.objects.size() == 4);
   }
-  SUBCASE("a borrowed base keeps the parent's stream, and the pieces of the base after it") {
-    History second = archive.add_history(400, 500, &first);
-    const PieceId borrowed{{first.name}, 2}, reused{{first.name, Series::Kind::kBase}, 1};
-    const std::string name = second.newest_base.name();
-    Base base{.files = {}, .borrowed_stream = {{borrowed, 1}}};
-    base.files[{.number = 1}].append({old, 1});
-    archive.objects[name] = encode_base(name, base);
-    archive.add_base(second, 450, reused);
-    prune_at(second, 1449);
-    CHECK(!has(VersionId{first.name, 1}));
-    CHECK((has(old) && has(borrowed) && has(reused)));
-    prune_at(second, 1450);
-    CHECK((!has(old) && !has(borrowed) && has(reused)));
-  }
   SUBCASE("a server that started empty keeps the others' newest point, and their archive-keep") {
     first.end_reason = EndReason::kStopped;
     archive.publish(first);
@@ -143,6 +129,21 @@ TEST_CASE("a set of pieces equals a plain set") {
     for (; asked.count > 0 && plain.contains(asked.first); asked.count--) asked.first.number++;
     CHECK((asked.count == 0 ? !found : found == asked.first));
   }
+}
+
+TEST_CASE_FIXTURE(PruningTest, "a borrowed base keeps the parent's stream") {
+  History second = archive.add_history(400, 500, &first);
+  const PieceId borrowed{{first.name}, 2}, reused{{first.name, Series::Kind::kBase}, 1};
+  const std::string name = second.newest_base.name();
+  Base base{.files = {}, .borrowed_stream = {{borrowed, 1}}};
+  base.files[{.number = 1}].append({old, 1});
+  archive.objects[name] = encode_base(name, base);
+  archive.add_base(second, 450, reused);
+  prune_at(second, 1449);
+  CHECK(!has(VersionId{first.name, 1}));
+  CHECK((has(old) && has(borrowed) && has(reused)));
+  prune_at(second, 1450);
+  CHECK((!has(old) && !has(borrowed) && has(reused)));
 }
 
 }  // namespace
