@@ -58,6 +58,7 @@ int64_t wall_clock_ms() { return read_us(CLOCK_REALTIME) / 1000; }
 int64_t wall_clock_us() { return read_us(CLOCK_REALTIME); }
 int64_t monotonic_clock_ms() { return read_us(CLOCK_MONOTONIC) / 1000; }
 int64_t monotonic_clock_us() { return read_us(CLOCK_MONOTONIC); }
+int64_t boot_clock_ms() { return read_us(CLOCK_BOOTTIME) / 1000; }
 int64_t thread_cpu_us() { return read_us(CLOCK_THREAD_CPUTIME_ID); }
 
 int64_t coarse_clock_ns() {

@@ -40,6 +40,7 @@ int64_t wall_clock_ms();  // Unix time
 int64_t wall_clock_us();  // Unix time
 int64_t monotonic_clock_ms();
 int64_t monotonic_clock_us();
+int64_t boot_clock_ms();  // It is monotonic, and also advances while the machine is suspended.
 int64_t thread_cpu_us();  // what the calling thread has used. It is a system call
 
 // The monotonic clock as of the kernel's last tick, 1 to 10 ms ago: a few loads, which nothing

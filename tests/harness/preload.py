@@ -48,6 +48,13 @@ def clock_switch(path: str) -> FaultSwitch:
     return FaultSwitch("libclock_shift.so", "COBNUT_CLOCK_SHIFT", path)
 
 
+def set_passed_seconds(clock: FaultSwitch, seconds: int) -> None:
+    """For the server, so much time has really passed. With `clock.set`, it sees its clock jump."""
+    with open(clock.path, "r+b") as file:
+        file.seek(8)
+        file.write(struct.pack("q", seconds))
+
+
 class Disk:
     """The faults of tests/support/preload/disk_faults.cc, and its DiskWatch."""
 

@@ -32,11 +32,15 @@ void Pruner::run() {
   int64_t last_pass_ms = 0;
   int64_t pause_most_ms = kMostMs;  // It drops after a failure, and doubles with each further one.
   for (; !thread_.is_stopping(); thread_.wait_for(kNap)) {
-    const int64_t now_ms = wall_clock_ms();
+    // The order is read first, so that it applies to the clock and the keep that the operator saw.
+    const bool is_restorable = live_.archived().has_value();
+    const bool is_forced = is_restorable && schedule_.forces_pruning.exchange(false);
+    const PruningClock::Reading reading = PruningClock::Reading::now();
+    if (clock_.observe(reading)) last_pass_ms = 0;
+    const int64_t now_ms = reading.unix_ms;
     const int64_t keep_ms = schedule_.keep_ms.load();
     const int64_t pause_ms = std::clamp(keep_ms / kPassesPerKeep, kLeastMs, pause_most_ms);
-    if (!live_.archived()) continue;
-    const bool is_forced = schedule_.forces_pruning.exchange(false);
+    if (!is_restorable) continue;
     if (!is_forced && std::abs(now_ms - last_pass_ms) < pause_ms) continue;
     // After a start or a jump of the clock, a pass verifies no more pieces than usual.
     scrubbed_ms_ = std::clamp(scrubbed_ms_, now_ms - 2 * pause_ms, now_ms);
@@ -58,7 +62,11 @@ void Pruner::run() {
 Status Pruner::pass(const Retention& retention) {
   ShardBucket bucket(*bucket_, live_.shard());
   RETURN_IF_ERROR(bucket.announce());
-  Result<Pruned> pruned = prune(bucket, live_.name(), retention);
+  Result<int64_t> trusted_ms = clock_.trusted_ms(bucket, retention);
+  RETURN_IF_ERROR(trusted_ms);
+  Retention trusted = retention;
+  trusted.now_ms = *trusted_ms;
+  Result<Pruned> pruned = prune(bucket, live_.name(), trusted);
   RETURN_IF_ERROR(pruned);
   if (!pruned->other_master.empty()) live_.note_other_master(pruned->other_master);
   if (!pruned->own_damage.empty()) {

@@ -8,6 +8,7 @@
 #include "archive/writer/history_writer.h"
 #include "archive/writer/live_history.h"
 #include "archive/writer/pruning.h"
+#include "archive/writer/pruning_clock.h"
 #include "base/worker.h"
 
 namespace cobnut::archive {
@@ -34,6 +35,7 @@ class Pruner {
   LiveHistory& live_;
   Health& health_;
   Schedule& schedule_;
+  PruningClock clock_{PruningClock::Reading::now()};
   int64_t scrubbed_ms_ = 0;  // The pieces whose turn came up to this Unix time are verified.
   mutable Mutex mutex_;
   std::string own_damage_ GUARDED_BY(mutex_);

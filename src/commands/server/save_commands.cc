@@ -129,7 +129,7 @@ constexpr CommandSpec kArchiveSubcommands[] = {
      .flags = kAdmin | kNoscript | kNoAsyncLoading | kNoMulti | kSolo,
      .since = "7.2.0",
      .complexity = "O(1). The objects are deleted in the background",
-     .summary = "Applies a shorter archive-keep at once.",
+     .summary = "Prunes at once, by the present archive-keep and clock.",
      .tips = "request_policy:all_shards response_policy:all_succeeded"},
 };
 

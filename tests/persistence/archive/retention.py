@@ -2,9 +2,10 @@
 import os
 import shutil
 
-from tests.harness import until
+from tests.harness import Server, until
 from tests.harness.archive import await_archived, list_archive, restored_by, time_text
 from tests.harness.marks import long
+from tests.harness.preload import set_passed_seconds
 
 from .fixture import ArchiveFixture, state_of
 
@@ -17,11 +18,32 @@ class Calendar:
 
     def __init__(self, fixture: ArchiveFixture) -> None:
         self.fixture, self.clock = fixture, fixture.clock()
-        self.advance(-100 * DAY_SECONDS)
+        self.passed_seconds = 0
+        self.jump(-100 * DAY_SECONDS)
 
     def advance(self, seconds: int) -> None:
+        """So much time passes."""
         self.fixture.shift_seconds += seconds
-        self.clock.set(self.fixture.shift_seconds)
+        self.passed_seconds += seconds
+        set_passed_seconds(self.clock, self.passed_seconds)
+
+    def jump(self, seconds: int) -> None:
+        """The clock is set, and no time passes."""
+        self.fixture.shift_seconds += seconds
+        self.clock.set(self.fixture.shift_seconds - self.passed_seconds)
+
+    def await_pruning(self, node: Server) -> None:
+        """Two hours pass, so a pass is due. Its last step deletes the pieces that belong to no history."""
+        history = await_archived(node)
+        nobody = history[:-1] + ("1" if history.endswith("0") else "0")
+        (garbage := self.fixture.url / "data" / nobody / "stream-000000001.zst").parent.mkdir()
+        garbage.write_bytes(b"garbage")
+        self.advance(2 * HOUR_SECONDS)
+        until("a pass has deleted the garbage", lambda: not garbage.parent.exists())
+
+
+def oldest_point_ms(fixture: ArchiveFixture) -> int:
+    return list_archive(fixture.binary, fixture.url).spans[0].first_ms
 
 
 def pass_days(fixture: ArchiveFixture, days: int, kept_days: int, steps_of_day: int) -> str:
@@ -42,7 +64,7 @@ def pass_days(fixture: ArchiveFixture, days: int, kept_days: int, steps_of_day: 
     # The oldest base is up to a day older than archive-keep, and uses files of the steps before it.
     limit = ((kept_days + 2) * steps_of_day + 4) * VALUE_BYTES * 2
     oldest_ms = fixture.now_ms() - (kept_days + 2) * DAY_SECONDS * 1000
-    until("old points are pruned", lambda: list_archive(fixture.binary, fixture.url).spans[0].first_ms > oldest_ms)
+    until("old points are pruned", lambda: oldest_point_ms(fixture) > oldest_ms)
     until(f"the archive is below {limit} bytes", lambda: sum(fixture.objects().values()) < limit)
     node.terminate()
     node.kill()
@@ -81,9 +103,50 @@ def test_shorter_keep(fixture: ArchiveFixture) -> None:
         fixture.archived_point(node)
         fixture.check_points(point)
     node.order("ARCHIVE", "PRUNE")
-    until("the point is pruned", lambda: list_archive(fixture.binary, fixture.url).spans[0].first_ms > point.time_ms)
+    until("the point is pruned", lambda: oldest_point_ms(fixture) > point.time_ms)
     node.await_log("have expired, and are deleted")
     fixture.check_newest(node)
+
+
+def test_clock_jumps_ahead(fixture: ArchiveFixture) -> None:
+    """a jump of a month deletes no point, even after a restart, until archive-keep has really passed"""
+    calendar = Calendar(fixture)
+    node = fixture.archiving()
+    first_ms = oldest_point_ms(fixture)
+    node.restart(node.terminate).close()
+    await_archived(node)
+    calendar.jump(30 * DAY_SECONDS)
+    for _ in range(2):  # The first pass may have begun before the jump.
+        calendar.await_pruning(node)
+    fixture.archived_point(node)
+    assert oldest_point_ms(fixture) == first_ms
+    assert node.log().count("the clock has jumped from") == 1
+    node.restart(node.terminate).close()
+    calendar.await_pruning(node)
+    assert oldest_point_ms(fixture) == first_ms
+    calendar.advance(7 * DAY_SECONDS)
+    until("the point is pruned", lambda: oldest_point_ms(fixture) > first_ms)
+    until("the jump is forgotten", lambda: not (fixture.url / "jumps").exists())
+
+
+def test_starts_ahead(fixture: ArchiveFixture) -> None:
+    """a start with a clock that is a month ahead deletes no point, nor does the next one, but ARCHIVE PRUNE does"""
+    def stop_for_a_month() -> None:
+        node.terminate()
+        calendar.jump(30 * DAY_SECONDS)
+
+    calendar = Calendar(fixture)
+    node = fixture.archiving()
+    first_ms = oldest_point_ms(fixture)
+    node.restart(node.terminate).close()
+    await_archived(node)
+    for stop in (stop_for_a_month, node.terminate):
+        node.restart(stop).close()
+        calendar.await_pruning(node)
+        assert oldest_point_ms(fixture) == first_ms
+    assert "no master has archived from" in node.log()
+    node.order("ARCHIVE", "PRUNE")
+    until("the point is pruned", lambda: oldest_point_ms(fixture) > first_ms)
 
 
 def test_what_stays(fixture: ArchiveFixture) -> None:
@@ -125,7 +188,7 @@ def test_clock_was_ahead(fixture: ArchiveFixture) -> None:
     calendar = Calendar(fixture)
     node = fixture.archiving()
     for days in (30, -30):
-        calendar.advance(days * DAY_SECONDS)
+        calendar.jump(days * DAY_SECONDS)
         fixture.archived_point(node)
     calendar.advance(DAY_SECONDS)
     fixture.check_points(fixture.archived_point(node))
