@@ -11,6 +11,7 @@
 #include <cstring>
 #include <ctime>
 
+#include "base/clock.h"
 #include "base/files.h"
 #include "base/log_line.h"
 #include "base/mutex.h"
@@ -51,10 +52,8 @@ void follow_time_zone() {
   if (localtime_r(&now, &parts) != nullptr) g_utc_offset_seconds.store(parts.tm_gmtoff);
 }
 
-Line line_of(Level level, Bytes scope, Bytes message) {
-  timespec now;
-  clock_gettime(CLOCK_REALTIME, &now);
-  const Entry entry{.unix_ms = now.tv_sec * 1000 + now.tv_nsec / 1'000'000,
+Line line_of(int64_t unix_ms, Level level, Bytes scope, Bytes message) {
+  const Entry entry{.unix_ms = unix_ms,
                     .utc_offset_seconds = g_utc_offset_seconds.load(),
                     .pid = getpid(),
                     .is_replica = g_is_replica.load(),
@@ -72,6 +71,16 @@ bool write_line(int fd, const Line& line) {
     rest.remove_prefix(static_cast<size_t>(written));
   }
   return true;
+}
+
+void log_at(int64_t unix_ms, Level level, const char* scope, Bytes message) {
+  const std::string shown = printable(message);  // it may hold text of a client
+  follow_time_zone();
+  const Line line = line_of(unix_ms, level, scope, shown);
+  MutexLock guard(g_mutex);
+  write_line(g_fd.load(), line);
+  if (g_syslog.load(std::memory_order_relaxed))
+    syslog(syslog_priority(level), "%s: %s", scope, shown.c_str());
 }
 
 void log_formatted(Level level, const char* scope, const char* format, va_list args) {
@@ -138,18 +147,17 @@ void use_syslog(const std::string& program, Bytes facility) {
   g_syslog.store(true, std::memory_order_relaxed);
 }
 
+void info_at(int64_t unix_ms, const char* scope, Bytes message) {
+  if (Level::kNotice >= g_level.load(std::memory_order_relaxed))
+    log_at(unix_ms, Level::kNotice, scope, message);
+}
+
 void always(Level level, const char* scope, Bytes message) {
-  const std::string shown = printable(message);  // it may hold text of a client
-  follow_time_zone();
-  const Line line = line_of(level, scope, shown);
-  MutexLock guard(g_mutex);
-  write_line(g_fd.load(), line);
-  if (g_syslog.load(std::memory_order_relaxed))
-    syslog(syslog_priority(level), "%s: %s", scope, shown.c_str());
+  log_at(wall_clock_ms(), level, scope, message);
 }
 
 void crash(Bytes message) {
-  const Line line = line_of(Level::kWarning, "crash", message);
+  const Line line = line_of(wall_clock_ms(), Level::kWarning, "crash", message);
   if (!g_is_open.load() || !write_line(g_fd.load(), line)) write_line(STDERR_FILENO, line);
 }
 

@@ -2,6 +2,7 @@
 // on. Never log on the data path. Any thread (a leaf mutex).
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "base/bytes.h"
@@ -33,6 +34,8 @@ void debug(const char* scope, const char* format, ...) __attribute__((format(pri
 void verbose(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
 void info(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
 void warning(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
+// Like info(), for an event that has happened earlier. The line gets the time of that event.
+void info_at(int64_t unix_ms, const char* scope, Bytes message);
 // Logs a line whatever loglevel is.
 void always(Level level, const char* scope, Bytes message);
 // Logs a line about a crash, whatever loglevel is. It is safe in a signal handler, so it leaves out

@@ -24,7 +24,8 @@ std::string quoted_log_field(Bytes name, Bytes value) {
   return value.size() > kBytesShown ? field + "..." : field;
 }
 
-void FlushLog::add(Clients& clients, const Client& client, Bytes command, Bytes target) {
+void FlushLog::add(int64_t time_ms, Clients& clients, const Client& client, Bytes command,
+                   Bytes target) {
   if (client.replays) return;
   std::string sender = client.in_script     ? "a script of "
                        : client.never_waits ? "a transaction of "
@@ -34,29 +35,31 @@ void FlushLog::add(Clients& clients, const Client& client, Bytes command, Bytes 
     sender += " addr=" + info->address + " " + quoted_log_field("user", clients.user_name(*info)) +
               " " + quoted_log_field("name", clients.name(*info));
   }
-  count(command, sender, target);
+  count(time_ms, command, sender, target);
 }
 
 void FlushLog::add_from_master(std::span<const Bytes> argv, int db) {
   const auto is = [&](size_t at, Bytes word) {
     return at < argv.size() && argv[at].size() == word.size() && equal_ignore_case(argv[at], word);
   };
-  constexpr const char* kSender = "the master";
+  const auto note = [&](Bytes command, Bytes target) {
+    count(wall_clock_ms(), command, "the master", target);
+  };
   if (is(0, "flushall")) {
-    count("FLUSHALL", kSender, {});
+    note("FLUSHALL", {});
   } else if (is(0, "flushdb")) {
-    count("FLUSHDB", kSender, "db=" + std::to_string(db));
+    note("FLUSHDB", "db=" + std::to_string(db));
   } else if (is(0, "swapdb") && argv.size() == 3) {  // It has run, so both are numbers.
-    count("SWAPDB", kSender, "db=" + std::string(argv[1]) + "," + std::string(argv[2]));
+    note("SWAPDB", "db=" + std::string(argv[1]) + "," + std::string(argv[2]));
   } else if (is(0, "function") && is(1, "flush")) {
-    count("FUNCTION FLUSH", kSender, {});
+    note("FUNCTION FLUSH", {});
   } else if (is(0, "function") && is(1, "restore") && is(3, "flush")) {
-    count("FUNCTION RESTORE FLUSH", kSender, {});
+    note("FUNCTION RESTORE FLUSH", {});
   }
 }
 
-void FlushLog::count(Bytes command, const std::string& sender, Bytes target) {
-  Entry entry{wall_clock_ms(), std::string(command) + " by " + sender};
+void FlushLog::count(int64_t time_ms, Bytes command, const std::string& sender, Bytes target) {
+  Entry entry{time_ms, std::string(command) + " by " + sender};
   if (!target.empty()) entry.text.append(" ").append(target);
   const int64_t now_ms = monotonic_clock_ms();
   const MutexLock lock(mutex_);
@@ -102,7 +105,7 @@ void FlushLog::write_lines(int64_t now_ms) {
     const MutexLock lock(mutex_);
     end_windows(now_ms);
   }
-  for (const Entry& entry : read(written_)) log::info("flush", "%s", entry.text.c_str());
+  for (const Entry& entry : read(written_)) log::info_at(entry.time_ms, "flush", entry.text);
 }
 
 }  // namespace cobnut

@@ -32,9 +32,11 @@ class FlushLog {
   };
 
   // `command` is a constant. `target` is empty, or has fields such as "db=3". A replayed command
-  // gets no entry.
-  void add(Clients& clients, const Client& client, Bytes command, Bytes target = {});
-  // Adds a request of the master's stream, if it is such a command.
+  // gets no entry. `time_ms` must not be later than the command's frames in the AOF, because an
+  // operator restores to the millisecond before it.
+  void add(int64_t time_ms, Clients& clients, const Client& client, Bytes command,
+           Bytes target = {});
+  // Adds a request of the master's stream, if it is such a command. Its frame is dated later.
   void add_from_master(std::span<const Bytes> argv, int db);
 
   // Returns the entries from `position` on, and advances it. A reader begins with 0.
@@ -53,7 +55,7 @@ class FlushLog {
     Entry last;
   };
 
-  void count(Bytes command, const std::string& sender, Bytes target);
+  void count(int64_t time_ms, Bytes command, const std::string& sender, Bytes target);
   void append(Entry entry) NEEDS(mutex_);
   void end_windows(int64_t now_ms) NEEDS(mutex_);
   void write_lines(int64_t now_ms);

@@ -206,7 +206,7 @@ void cmd_cluster_flushslot(Context& cx, Args args) {
     const Key key(name);
     keyspace.remove(0, key, keyspace.stored(0, key), Event::kDel);
   }
-  flush_log().add(cx.server.clients, cx.client, "CLUSTER FLUSHSLOT",
+  flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "CLUSTER FLUSHSLOT",
                   "slot=" + std::to_string(*slot));
   cx.reply.ok();
 }

@@ -39,7 +39,8 @@ void cmd_flushdb(Context& cx, Args args) {
   if (!flush_mode_valid(cx, args)) return;
   for (Shard* shard : cx.keys.shards()) shard->keyspace.flush(cx.keys.db());
   if (cx.keys.db() == 0) drop_indexes(cx);
-  flush_log().add(cx.server.clients, cx.client, "FLUSHDB", "db=" + std::to_string(cx.keys.db()));
+  flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "FLUSHDB",
+                  "db=" + std::to_string(cx.keys.db()));
   cx.reply.ok();
 }
 
@@ -54,7 +55,7 @@ void cmd_flushall(Context& cx, Args args) {
   if (!flush_mode_valid(cx, args)) return;
   for (Shard* shard : cx.keys.shards()) shard->keyspace.flush_all();
   drop_indexes(cx);
-  flush_log().add(cx.server.clients, cx.client, "FLUSHALL");
+  flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "FLUSHALL");
   save_empty(cx);
   cx.reply.ok();
 }
@@ -78,7 +79,7 @@ void cmd_swapdb(Context& cx, Args args) {
   }
   for (Shard* shard : cx.keys.shards())
     shard->keyspace.swap(static_cast<int>(*first), static_cast<int>(*second));
-  flush_log().add(cx.server.clients, cx.client, "SWAPDB",
+  flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "SWAPDB",
                   "db=" + std::to_string(*first) + "," + std::to_string(*second));
   cx.reply.ok();
 }

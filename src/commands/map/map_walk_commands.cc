@@ -57,7 +57,8 @@ void cmd_map_clear(Context& cx, Args args) {
   const MapNumber map = maps->find(args[1]);
   if (map == kNoMap) return cx.reply.error(err::kNoSuchMap);
   if (!Task::can_yield(cx)) return cx.reply.error(err::kNotInMulti);
-  flush_log().add(cx.server.clients, cx.client, "MAP.CLEAR", quoted_log_field("map", args[1]));
+  flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "MAP.CLEAR",
+                  quoted_log_field("map", args[1]));
   (new MapClearTask(cx, args, std::move(maps), map))->start();
 }
 

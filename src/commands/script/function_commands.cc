@@ -73,7 +73,7 @@ void cmd_function_flush(Context& cx, Args args) {
     return cx.reply.error(err::kFunctionFlushOption);
   function_store().flush();
   trim_all_interpreters(cx.server);
-  flush_log().add(cx.server.clients, cx.client, "FUNCTION FLUSH");
+  flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "FUNCTION FLUSH");
   record_change(cx, args);
   cx.reply.ok();
 }
@@ -184,7 +184,8 @@ void cmd_function_restore(Context& cx, Args args) {
   }
   const Status stored = function_store().add_all(std::move(libraries), replaces, flushes);
   if (!stored.ok()) return cx.reply.error(stored.error());
-  if (flushes) flush_log().add(cx.server.clients, cx.client, "FUNCTION RESTORE FLUSH");
+  if (flushes)
+    flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "FUNCTION RESTORE FLUSH");
   record_change(cx, args);
   cx.reply.ok();
 }

@@ -93,6 +93,7 @@ void remove_documents(SearchTask& task, Bytes name) {
 // The documents go first. So a drop that fails half way can be repeated.
 template <Conflict kConflict, DropDocuments kUsual>
 void drop_index(SearchTask& task, Args args, Reply& reply) {
+  const int64_t began_ms = task.now_ms();
   if (task.check(read_drop_option(args.argv(), kUsual)) == DropDocuments::kYes)
     remove_documents(task, args[1]);
   if (!task.ok()) return;
@@ -105,7 +106,7 @@ void drop_index(SearchTask& task, Args args, Reply& reply) {
     if (is_dropped) catalog.drop(std::string(entry->argv[0]));
   });
   if (is_dropped)
-    flush_log().add(task.server.clients, task.client, "FT.DROPINDEX",
+    flush_log().add(began_ms, task.server.clients, task.client, "FT.DROPINDEX",
                     quoted_log_field("index", args[1]));
 }
 

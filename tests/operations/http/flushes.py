@@ -2,7 +2,10 @@
 from __future__ import annotations
 
 import json
+import pathlib
 import re
+import subprocess
+import time
 
 from tests.harness import Server, until
 from tests.harness.fixtures.http import HttpFixture, Observed
@@ -66,4 +69,32 @@ def flush_flood(fixture: HttpFixture) -> None:
     assert rest.startswith("flush: FLUSHDB ran 300 times within a minute. The last was FLUSHDB by client")
 
 
-SCENARIOS = [flushes, flush_flood]
+def flush_times(fixture: HttpFixture) -> None:
+    """the line of a flush is dated no later than its frame in the AOF, and not before it was sent"""
+    def times_of(server: Server) -> list[int]:
+        return [int(ms) for ms in re.findall(r"(\d+) notice flush: ", server.log())]
+
+    flags = ["--appendonly", "yes", "--log-timestamp-format", "milliseconds", "--auto-aof-rewrite-percentage", "0"]
+    master = fixture.server(*flags, "--repl-diskless-sync-delay", "0")
+    replica = fixture.server(*flags, "--replicaof", f"127.0.0.1 {master.port}")
+    replica.await_link()
+    sent_ms = []
+    with master.connect() as client:
+        for requests in ("FLUSHALL", "FLUSHDB", "EVAL,return redis.call('FLUSHALL'),0",
+                         "MULTI;EVAL,local i = 0 while i < 2e6 do i = i + 1 end,0;FLUSHALL;EXEC"):
+            client.ok("SET a 1")
+            sent_ms.append(time.time_ns() // 1_000_000)
+            client.call_all([words.split(",") for words in requests.split(";")])
+    until("the replica has logged all", lambda: len(logged(replica)) == len(sent_ms))
+    assert all(a <= b for a, b in zip(sent_ms, times_of(replica))), (sent_ms, replica.log())
+    master.stop()
+    files = sorted(pathlib.Path(master.folder, "log").glob("*.log"), key=lambda path: int(path.stem))
+    dump = "".join(subprocess.check_output([fixture.binary, "--dump-log", path], text=True) for path in files)
+    frames_ms = [int(re.findall(r"bytes at (\d+)", dump[:flush.start()])[-1])
+                 for flush in re.finditer("flush(all|db)", dump, re.IGNORECASE)]
+    lines_ms = times_of(master)
+    assert len(lines_ms) == len(frames_ms) == len(sent_ms), (lines_ms, dump)
+    assert all(a <= b <= c for a, b, c in zip(sent_ms, lines_ms, frames_ms)), (sent_ms, lines_ms, frames_ms)
+
+
+SCENARIOS = [flushes, flush_flood, flush_times]
