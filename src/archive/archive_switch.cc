@@ -18,6 +18,16 @@ bool name_same_archive(const Options& a, const Options& b) {
   });
 }
 
+// The server's own options may have better credentials than the restore had. The origin comes from
+// the data, so a credentials file that only the origin names must not run a command.
+BucketPlace place_to_watch(const Origin& origin, const Options& options) {
+  if (!options.archive_url.empty() && options.archive_url == origin.url()) return place_of(options);
+  BucketPlace place = origin.place;
+  const std::string& file = place["credentials-file"];
+  if (!file.empty() && file != options.archive_credentials_file) place["runs-commands"] = "no";
+  return place;
+}
+
 }  // namespace
 
 ArchiveSwitch::ArchiveSwitch(Server& server, aof::AofManager& log, aof::ChangeFeed& feed)
@@ -60,17 +70,15 @@ void ArchiveSwitch::tick() {
   publish_store_rights();
 }
 
-// The server's own options may have better credentials than the restore had.
 void ArchiveSwitch::watch_origin() {
   const std::optional<Origin> origin = standing_.origin();
   const uint64_t role_epoch = server_.replication.role_epoch.load();
   const bool waits = origin && !origin->is_copy && !server_.replication.is_replica.load();
   if (!waits || std::exchange(watched_role_epoch_, role_epoch) != role_epoch) origin_watch_.reset();
   if (!waits || origin_watch_ != nullptr) return;
-  const std::shared_ptr<Archiver> present = archiver();
-  const bool is_own = present != nullptr && present->options().archive_url == origin->url();
-  origin_watch_ = std::make_unique<OriginWatch>(
-      server_, standing_, *origin, is_own ? place_of(present->options()) : origin->place);
+  const OptionsReadGuard reads(server_.options);
+  origin_watch_ = std::make_unique<OriginWatch>(server_, standing_, *origin,
+                                                place_to_watch(*origin, server_.options.current()));
   if (const Status started = origin_watch_->start(); !started.ok())
     log::warning("archive", "cannot watch the original's archive: %s", started.error().c_str());
 }

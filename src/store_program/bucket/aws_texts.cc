@@ -142,14 +142,18 @@ Result<Profile> parse_credentials_file(Bytes text, Bytes profile) {
     if (name == "source_profile") found.source_profile = value;
     if (name == "web_identity_token_file") found.token_file = value;
     if (name == "external_id") found.external_id = value;
+    if (name == "credential_process")  // The shell interprets its quotes and comments.
+      found.command = without_space_around(line.substr(equals + 1));
   }
+  if (!credentials.key_id.empty()) found.command.clear();
   if (!found.role_arn.empty() && found.source_profile.empty() && found.token_file.empty())
     return Error{"the role of the profile [" + printable(profile) +
                  "] needs source_profile or web_identity_token_file"};
   if (!found.role_arn.empty() && found.source_profile != profile) return found;
+  if (!found.command.empty()) return found;
   if (credentials.key_id.empty() || credentials.secret.empty())
     return Error{"the profile [" + printable(profile) +
-                 "] needs aws_access_key_id and aws_secret_access_key"};
+                 "] needs aws_access_key_id and aws_secret_access_key, or credential_process"};
   RETURN_IF_ERROR(checked_credentials(credentials));
   return found;
 }
@@ -177,6 +181,22 @@ Result<Credentials> parse_credentials_json(Bytes json) {
     if (member.value.get(text) == simdjson::SUCCESS) set_credential(credentials, member.key, text);
   }
   return checked_credentials(std::move(credentials));
+}
+
+Result<Credentials> parse_process_output(Bytes json) {
+  simdjson::dom::parser parser;
+  const simdjson::padded_string padded(json);
+  simdjson::dom::object object;
+  int64_t version = 0;
+  if (parser.parse(padded).get(object) != simdjson::SUCCESS ||
+      object["Version"].get(version) != simdjson::SUCCESS || version != 1)
+    return Error{"it must print a JSON object with \"Version\": 1"};
+  Result<Credentials> credentials = parse_credentials_json(json);
+  Bytes expiration;
+  if (credentials && !credentials->expires_ms &&
+      object["Expiration"].get(expiration) == simdjson::SUCCESS && !expiration.empty())
+    return Error{"its Expiration must be like 2027-01-05T14:02:10Z"};
+  return credentials;
 }
 
 }  // namespace cobnut::store_program::bucket

@@ -40,13 +40,16 @@ struct Credentials {
   bool operator==(const Credentials&) const = default;
 };
 Result<Credentials> checked_credentials(Credentials credentials);
-// A profile has keys, or else a role. It assumes that role with a token or with another profile.
+// A profile has keys, a command that prints keys, or a role. It assumes that role with a token or
+// with another profile.
 struct Profile {
   Credentials keys;
   std::string role_arn, source_profile, token_file, external_id;
+  std::string command;  // This is credential_process. It is empty if the profile has keys.
 };
 Result<Profile> parse_credentials_file(Bytes text, Bytes profile);
 Result<Credentials> parse_credentials_xml(Bytes xml);    // from STS
 Result<Credentials> parse_credentials_json(Bytes json);  // for a container or an instance
+Result<Credentials> parse_process_output(Bytes json);    // from credential_process
 
 }  // namespace cobnut::store_program::bucket

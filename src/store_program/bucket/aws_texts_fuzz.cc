@@ -25,8 +25,8 @@ constexpr Bytes kRefusal = "<Error><Code>NoSuchKey</Code><Region>eu-west-1</Regi
 constexpr Bytes kStsReply =
     "<R><Credentials><AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey>"
     "<Expiration>1970-01-01T02:00:01.5+02:00</Expiration></Credentials></R>";
-constexpr Bytes kJsonReply =
-    R"({"AccessKeyId":"a","SecretAccessKey":"b","Token":"c","Expiration":"1970-01-01T00:00:01Z"})";
+constexpr Bytes kJsonReply = R"({"Version":1,"AccessKeyId":"a","SecretAccessKey":"b","Token":"c",)"
+                             R"("Expiration":"1970-01-01T00:00:01Z"})";
 constexpr Bytes kIniFile =
     "[profile default]\r\naws_access_key_id = 'a'\naws_secret_access_key=b ; c\n[other]\n";
 
@@ -51,8 +51,10 @@ void check_any(Bytes text) {
   ASSERT(fits_header(error.code + error.region));
   check_credentials(parse_credentials_xml(text));
   check_credentials(parse_credentials_json(text));
+  check_credentials(parse_process_output(text));
   Result<Profile> profile = parse_credentials_file(text, "default");
-  if (profile && profile->role_arn.empty()) check_credentials(profile->keys);
+  if (profile && profile->role_arn.empty() && profile->command.empty())
+    check_credentials(profile->keys);
 }
 
 void check_key(Bytes key, size_t cut) {

@@ -20,7 +20,8 @@ struct BucketSettings {
   std::string url, endpoint, region, addressing, credentials_file, ca_file;
   std::string encryption, kms_key;
   bool uses_instance_role = false;
-  int64_t patience_ms = 0;  // A request whose failure may pass is repeated for so long.
+  bool runs_commands = true;  // A profile's credential_process may run.
+  int64_t patience_ms = 0;    // A request whose failure may pass is repeated for so long.
 };
 
 // A backend calls this during long work, so that the parent does not take it for hung.

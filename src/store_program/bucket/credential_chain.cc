@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "store_program/bucket/location.h"
+#include "store_program/bucket/shell_command.h"
 #include "store_program/bucket/whole_file.h"
 #include "store_program/hex.h"
 
@@ -19,6 +20,7 @@ namespace {
 constexpr size_t kSecretFileBytesMax = 1 << 20;
 constexpr int64_t kRenewalMsLeast = 1'000, kRenewalMsMax = 3'600'000;
 constexpr int64_t kAssumedLifeMs = 600'000;  // if the service names no expiration
+constexpr int64_t kNeverMs = INT64_MAX / 2;
 constexpr char kContainerHost[] = "http://169.254.170.2",
                kInstanceHost[] = "http://169.254.169.254";
 
@@ -79,33 +81,6 @@ Result<Credentials> web_identity_credentials(WebClient& web, const std::string& 
                  "&WebIdentityToken=" + percent_encoded(*token));
 }
 
-Result<Credentials> role_credentials(WebClient& web, const std::string& path,
-                                     const Profile& profile, const std::string& region) {
-  if (!profile.token_file.empty())
-    return web_identity_credentials(web, profile.token_file, profile.role_arn, region);
-  Result<Profile> source = read_profile(path, profile.source_profile);
-  RETURN_IF_ERROR(source);
-  if (!checked_credentials(source->keys)) return Error{"the source_profile must have keys"};
-  const std::string more =
-      profile.external_id.empty() ? "" : "&ExternalId=" + percent_encoded(profile.external_id);
-  return ask_sts(web, region, "AssumeRole", profile.role_arn, more, &source->keys);
-}
-
-// As in AWS's clients, plain HTTP may only lead to this machine, or to the agents of ECS and EKS.
-bool is_safe_container_url(Bytes url) {
-  constexpr Bytes kPlain = "http://";
-  if (!url.starts_with(kPlain)) return true;
-  Bytes host = url.substr(kPlain.size());
-  host = host.substr(0, host.find('/'));
-  if (!is_word_with(host, ".:[]")) return false;
-  host = host.substr(0, host.starts_with('[') ? host.find(']') + 1 : host.find(':'));
-  const bool is_loopback =
-      host.starts_with("127.") && host.find_first_not_of("0123456789.") == Bytes::npos;
-  constexpr Bytes kHosts[] = {"localhost", "[::1]", "169.254.170.2", "169.254.170.23",
-                              "[fd00:ec2::23]"};
-  return is_loopback || std::ranges::count(kHosts, host) > 0;
-}
-
 std::string container_url() {
   const std::string path = variable_or({"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"});
   return path.starts_with('/') ? kContainerHost + path
@@ -164,9 +139,38 @@ Result<Credentials> CredentialChain::current() {
 Result<Credentials> CredentialChain::from_file(const std::string& path) {
   Result<Profile> profile = read_profile(path, variable_or({"AWS_PROFILE"}, "default"));
   if (!profile) return from_source(path, Error{profile.error()});
-  if (profile->role_arn.empty()) return profile->keys;
-  return temporary(
-      [&] { return from_source(path, role_credentials(web_, path, *profile, region_)); });
+  const bool has_role = !profile->role_arn.empty();
+  if (!has_role && profile->command.empty()) return profile->keys;
+  return temporary([&] {
+    return from_source(path, has_role ? assume_role(path, *profile) : keys_of(*profile));
+  });
+}
+
+Result<Credentials> CredentialChain::keys_of(const Profile& profile) {
+  if (profile.command.empty()) return profile.keys;
+  if (!settings_.runs_commands)
+    return Error{"credential_process runs only if archive-credentials-file names this file"};
+  Result<std::string> output = output_of_command(profile.command, heartbeat_);
+  Result<Credentials> keys = output ? parse_process_output(*output) : Error{output.error()};
+  if (!keys) return Error{"credential_process: " + keys.error()};
+  if (!keys->expires_ms) keys->expires_ms = kNeverMs;
+  if (*keys->expires_ms <= wall_clock_ms())
+    return Error{"credential_process: its credentials have expired"};
+  return keys;
+}
+
+Result<Credentials> CredentialChain::assume_role(const std::string& path, const Profile& profile) {
+  if (!profile.token_file.empty())
+    return web_identity_credentials(web_, profile.token_file, profile.role_arn, region_);
+  Result<Profile> source = read_profile(path, profile.source_profile);
+  RETURN_IF_ERROR(source);
+  Result<Credentials> keys = keys_of(*source);
+  RETURN_IF_ERROR(keys);
+  if (!checked_credentials(*keys))
+    return Error{"the source_profile must have keys or credential_process"};
+  const std::string more =
+      profile.external_id.empty() ? "" : "&ExternalId=" + percent_encoded(profile.external_id);
+  return ask_sts(web_, region_, "AssumeRole", profile.role_arn, more, &*keys);
 }
 
 Result<Credentials> CredentialChain::temporary(const std::function<Result<Credentials>()>& fetch) {

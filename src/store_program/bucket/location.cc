@@ -1,5 +1,6 @@
 #include "store_program/bucket/location.h"
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "base/text.h"
@@ -53,6 +54,20 @@ std::optional<std::string> redirected_url(Bytes url, Bytes location) {
   };
   if (to != from && !(is_amazon(from) && is_amazon(to))) return std::nullopt;
   return std::string(to).append(url.substr(from.size()));
+}
+
+bool is_safe_container_url(Bytes url) {
+  constexpr Bytes kPlain = "http://";
+  if (!url.starts_with(kPlain)) return true;
+  Bytes host = url.substr(kPlain.size());
+  host = host.substr(0, host.find('/'));
+  if (!is_word_with(host, ".:[]")) return false;
+  host = host.substr(0, host.starts_with('[') ? host.find(']') + 1 : host.find(':'));
+  const bool is_loopback =
+      host.starts_with("127.") && host.find_first_not_of("0123456789.") == Bytes::npos;
+  constexpr Bytes kHosts[] = {"localhost", "[::1]", "169.254.170.2", "169.254.170.23",
+                              "[fd00:ec2::23]"};
+  return is_loopback || std::ranges::count(kHosts, host) > 0;
 }
 
 std::string amazon_endpoint(const std::string& service, const std::string& region) {

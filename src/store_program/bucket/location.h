@@ -25,6 +25,9 @@ Result<S3Location> locate_bucket(const BucketSettings& settings);
 // token, so it goes nowhere else.
 std::optional<std::string> redirected_url(Bytes url, Bytes location);
 
+// As in AWS's clients, plain HTTP may only lead to this machine, or to the agents of ECS and EKS.
+bool is_safe_container_url(Bytes url);
+
 // It heeds AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT.
 std::string amazon_endpoint(const std::string& service, const std::string& region);
 

@@ -94,12 +94,12 @@ WebHeaders encryption_headers(const BucketSettings& settings) {
 
 class S3Backend final : public Backend {
  public:
-  S3Backend(const BucketSettings& settings, S3Location location, Heartbeat heartbeat)
+  S3Backend(const BucketSettings& settings, S3Location location, const Heartbeat& heartbeat)
       : location_(std::move(location)),
         encryption_(encryption_headers(settings)),
         web_(settings.ca_file.empty() ? variable_or({"AWS_CA_BUNDLE"}) : settings.ca_file,
-             settings.patience_ms, std::move(heartbeat)),
-        chain_(settings, location_.region, web_) {}
+             settings.patience_ms, heartbeat),
+        chain_(settings, location_.region, web_, heartbeat) {}
 
   Status put(const std::string& name, Bytes content) override {
     WebHeaders headers = encryption_;

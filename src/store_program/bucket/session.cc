@@ -66,6 +66,7 @@ class ArchiveSession {
     if (name == "addressing") settings_.addressing = value;
     if (name == "credentials-file") settings_.credentials_file = value;
     if (name == "instance-role") settings_.uses_instance_role = value == "yes";
+    if (name == "runs-commands") settings_.runs_commands = value == "yes";
     if (name == "ca-file") settings_.ca_file = value;
     if (name == "encryption") settings_.encryption = value;
     if (name == "kms-key") settings_.kms_key = value;

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -141,6 +142,23 @@ def test_outage_of_rclone(fixture: Fixture) -> None:
 def test_outage_of_seaweedfs(fixture: Fixture) -> None:
     """the same with SeaweedFS"""
     check_restarts_during_outage(fixture, start_seaweedfs(fixture))
+
+
+def test_command_of_restored_data(fixture: Fixture) -> None:
+    """a server and a restore run credential_process; restored data alone cannot make a server run it"""
+    s3, file = MockS3(fixture), pathlib.Path(fixture.folder, "credentials")
+    keys, ran = json.dumps({"Version": 1, "AccessKeyId": KEY_ID, "SecretAccessKey": SECRET}), file.with_name("ran")
+    file.write_text(f"[default]\ncredential_process = touch '{ran}'; echo '{keys}'\n", encoding="utf-8")
+    with_file, folder = ["--archive-credentials-file", str(file)], tempfile.mkdtemp(dir=fixture.folder)
+    with fixture.running([*flags_for(s3.url), *with_file]) as server:
+        await_archived(server)
+    command(fixture, "--restore", URL, "--dir", folder, "--archive-endpoint", s3.url, *with_file, environment={})
+    ran.unlink()
+    with fixture.running(["--appendonly", "yes", "--dir", folder]) as restored:
+        restored.await_log("credential_process runs only if archive-credentials-file names this file")
+    assert not ran.exists()
+    with fixture.running(["--appendonly", "yes", "--dir", folder, *with_file]) as restored:
+        restored.await_log("so this is its successor")
 
 
 def test_secrets(fixture: Fixture) -> None:

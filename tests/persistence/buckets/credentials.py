@@ -1,11 +1,12 @@
 """Each source of credentials, and their renewal."""
+import json
 import pathlib
 
 from tests.harness import Fixture, until
 from tests.harness.s3 import KEY_ID, SECRET
 from tests.harness.s3_mocks import MockIssuer, MockS3, Reply
 
-from .child import Child, failing
+from .child import Child, check_no_secret, failing
 
 
 def test_credentials_file(fixture: Fixture) -> None:
@@ -81,6 +82,53 @@ def test_profile_with_role(fixture: Fixture) -> None:
     Child(fixture, issuer.s3.url, environment={
         **variables, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token), "AWS_ROLE_ARN": issuer.ROLE}).put("a")
     assert issuer.s3.last_key_id == "TEMPORARY3", "a missing file hides no other source"
+
+
+def process_output(key_id: str, **more: object) -> str:
+    return json.dumps({"Version": 1, "AccessKeyId": key_id, "SecretAccessKey": "hush", **more})
+
+
+def test_credential_process(fixture: Fixture) -> None:
+    """a command prints the keys of a profile or of its source_profile, and runs again only for new ones"""
+    def signer(child: Child) -> str:
+        child.put("a")
+        return s3.last_key_id
+
+    def child_of(profile: str) -> Child:
+        return Child(fixture, s3.url, credentials_file="credentials",
+                     environment={"AWS_ENDPOINT_URL_STS": f"{issuer.url}/sts", "AWS_PROFILE": profile})
+
+    issuer, folder = MockIssuer(fixture, s3 := MockS3(fixture)), pathlib.Path(fixture.folder)
+    s3.accounts |= {"FIRST": ("hush", ""), "SECOND": ("hush", "hush-token")}
+    command = "credential_process = \"cat\" - 'the keys.json' # a comment\n"
+    (folder / "credentials").write_text(
+        f"[default]\n{command}[role]\nrole_arn = {issuer.ROLE}\nsource_profile = default\n"
+        f"[both]\n{command}aws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n", encoding="ascii")
+    (keys := folder / "the keys.json").write_text(process_output("FIRST"), encoding="ascii")
+    child = child_of("default")
+    assert [signer(child), signer(child_of("role")), signer(child_of("both"))] == ["FIRST", "TEMPORARY1", KEY_ID]
+    keys.write_text(process_output("SECOND", SessionToken="hush-token", Expiration="2999-01-01T00:00:00Z"),
+                    encoding="ascii")
+    assert signer(child) == "FIRST"
+    del s3.accounts["FIRST"]
+    assert signer(child) == "SECOND"
+
+
+def test_failing_credential_process(fixture: Fixture) -> None:
+    """each failure names its cause, and repeats neither the command nor what it has printed"""
+    s3, file = MockS3(fixture), pathlib.Path(fixture.folder, "credentials")
+    child = Child(fixture, s3.url, credentials_file="credentials")
+    outputs = {"hush": "must print a JSON object", process_output("A", Version=2): '"Version": 1',
+               process_output(""): "key id is missing", process_output("A", Expiration="hush"): "Expiration must be",
+               process_output("A", Expiration="2001-01-01T00:00:00Z"): "have expired"}
+    commands = {"echo hush >&2; exit 3": "with status 3", "./hush": "with status 127", "yes hush": "printed more than",
+                **{f"echo '{output}'": cause for output, cause in outputs.items()}}
+    for command, cause in commands.items():
+        file.write_text(f"[default]\ncredential_process = {command}\n", encoding="ascii")
+        with failing(cause):
+            child.put("a")
+    check_no_secret(pathlib.Path(child.log_path).read_text(encoding="utf-8"))
+    assert not s3.requests
 
 
 def test_container(fixture: Fixture) -> None:

@@ -213,3 +213,17 @@ def test_memory(fixture: Fixture) -> str:
     peak = int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) << 10
     assert peak < 40e6 or programs.sanitizer(fixture.binary), peak
     return f"{peak / 1e6:.1f} MB"
+
+
+def test_temporary_redirect(fixture: Fixture) -> None:
+    """a 307 within the service is followed once, with the body and a valid signature; one to another gets nothing"""
+    s3, elsewhere = MockS3(fixture), MockS3(fixture)
+    child, redirect = Child(fixture, s3.url), Reply(307, headers={"Location": f"{s3.url}/{BUCKET}/a"})
+    s3.script = [redirect]
+    child.put("a", b"value")
+    assert s3.objects == {"a": b"value"} and len(s3.requests) == 2
+    for replies in ([redirect, redirect], [Reply(307, headers={"Location": f"{elsewhere.url}/{BUCKET}/a"})]):
+        s3.script = replies
+        with failing("HTTP 307"):
+            child.get("a")
+    assert len(s3.requests) == 5 and not elsewhere.requests
