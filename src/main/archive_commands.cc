@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
@@ -68,6 +69,7 @@ Status read_and_list(archive::Bucket& bucket, const std::string& directory,
 }
 
 Result<archive::Listing> list_points(const Options& options) {
+  RETURN_IF_ERROR(check_archive_exists(options));
   if (const std::optional<std::string> backup = archive::backup_at(options.archive_url))
     return archive::list_backup(*backup);
   Result<archive::Listing> listing =
@@ -110,6 +112,12 @@ int run_verify_archive(const CommandLine& line) {
   return print_listing(*listing);
 }
 
+Status check_archive_exists(const Options& options) {
+  const std::string& url = options.archive_url;
+  if (!url.starts_with('/') || access(url.c_str(), F_OK) == 0 || errno != ENOENT) return Ok{};
+  return Error{"the archive's directory does not exist"};
+}
+
 archive::RestoreRequest restore_request_of(const CommandLine& line, const std::string& dir) {
   using enum archive::Role;
   const RestoreFlags& flags = line.restore;
@@ -128,6 +136,8 @@ int run_restore(const CommandLine& line) {
   const std::string dir = options.dir.empty() ? "." : options.dir;
   if (const Status is_free = check_has_no_data(dir, options); !is_free.ok())
     return fail_with_archive("restore", options, is_free.error());
+  if (const Status exists = check_archive_exists(options); !exists.ok())
+    return fail_with_archive("restore", options, exists.error());
   if (std::error_code ignored; std::filesystem::is_regular_file(options.archive_url, ignored))
     return fail_with_archive("restore", options, "a dump needs --into, or else a plain copy");
   if (!line.restore.as.empty() && archive::backup_at(options.archive_url))

@@ -15,6 +15,8 @@ int run_list_archive(const CommandLine& line);
 int run_verify_archive(const CommandLine& line);
 int run_restore(const CommandLine& line);
 
+// Fails if archive-url is a path that does not exist.
+Status check_archive_exists(const Options& options);
 archive::RestoreRequest restore_request_of(const CommandLine& line, const std::string& dir);
 
 // -- for --check-config

@@ -56,6 +56,7 @@ class RestoreInto {
       : line_(line),
         flags_(line.restore),
         dir_(scratch + "/data"),
+        tally_(tally),
         definitions_(target, flags_, tally),
         keys_(target, flags_, tally, stderr) {}
 
@@ -93,6 +94,7 @@ class RestoreInto {
   Status copy_data(int64_t point_ms) {
     SourceServer source;
     RETURN_IF_ERROR(source.start(dir_, line_.options.databases));
+    tally_.has_begun.store(true);
     const bool wants_all = flags_.match.empty() && flags_.db.value_or(0) == 0;
     if (wants_all) RETURN_IF_ERROR(definitions_.copy(source));
     Result<std::vector<int64_t>> databases = databases_with_keys(source);
@@ -106,6 +108,7 @@ class RestoreInto {
   const CommandLine& line_;
   const RestoreFlags& flags_;
   const std::string dir_;
+  Tally& tally_;
   DefinitionCopy definitions_;
   KeyCopy keys_;
 };
@@ -119,9 +122,9 @@ void remove_scratch(const std::string& scratch) {
 
 void report_failure(const CommandLine& line, const Tally& tally, const std::string& why) {
   fprintf(stderr, "cobnut: cannot restore %s: %s\n", line.options.archive_url.c_str(), why.c_str());
-  const uint64_t keys = line.restore.is_dry ? 0 : tally.restored();
+  if (line.restore.is_dry || !tally.has_begun.load()) return;
   fprintf(stderr, "restored keys=%s before that. The command can be repeated\n",
-          to_text(keys).c_str());
+          to_text(tally.restored()).c_str());
 }
 
 // The temporary directory holds all data, so Ctrl-C must not leave it behind.
@@ -141,6 +144,7 @@ Status clean_up_at_signal(const CommandLine& line, const Tally& tally, const std
 Status connect_and_copy(const CommandLine& line, Tally& tally) {
   Result<TargetUrl> url = TargetUrl::parse(line.restore.into);
   RETURN_IF_ERROR(url);
+  RETURN_IF_ERROR(check_archive_exists(line.options));
   if (const char* const password = getenv("REDISCLI_AUTH"); password && url->password.empty())
     url->password = password;
   auto tls = tls_of(*url, line.options);

@@ -1,4 +1,5 @@
-// Tally counts what --into has done with each key, by prefix. Main thread, except for restored().
+// Tally counts what --into has done with each key, by prefix. Main thread, except for restored()
+// and `has_begun`.
 #pragma once
 
 #include <array>
@@ -30,6 +31,7 @@ class Tally {
   std::string summary(bool is_dry) const;
 
   uint64_t functions = 0, indexes = 0;  // so many libraries and indexes are restored
+  std::atomic<bool> has_begun{false};   // The source has loaded, so the target may have got writes.
 
  private:
   using Counts = std::array<uint64_t, static_cast<size_t>(Fate::kFates)>;

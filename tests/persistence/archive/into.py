@@ -158,10 +158,11 @@ def test_into_from_backup_and_dump(fixture: ArchiveFixture) -> None:
 
 
 def test_into_failures(fixture: ArchiveFixture) -> None:
-    """a wrong password, a replica, a full target and a damaged source end it with the cause and the count"""
-    def failure(*words: object, source: object = fixture.url) -> str:
+    """a wrong password, a replica, a full target and a damaged source end it with the cause, and any count"""
+    def failure(*words: object, source: object = fixture.url, has_begun: bool = False) -> str:
         done = try_into(fixture, source, str(words[0]), *words[1:])
-        assert done.returncode == 1 and "restored keys=" in done.stderr and "hush" not in done.stderr, done
+        assert done.returncode == 1 and "hush" not in done.stderr, done
+        assert ("restored keys=" in done.stderr) == ("can be repeated" in done.stderr) == has_begun, done
         return done.stderr
 
     source = fixture.archiving()
@@ -179,8 +180,15 @@ def test_into_failures(fixture: ArchiveFixture) -> None:
     url = f"redis://admin:hush%40%2F@{HOST}:{node.port}"
     (dump := pathlib.Path(fixture.folder, "damaged.rdb")).write_bytes(b"REDIS0011damage")
     assert "cannot be loaded" in failure(url, source=dump)
+    assert "--until" in failure(url, "--until", "teatime")
+    mistyped = fixture.url.with_name("mistyped")
+    assert "directory does not exist" in failure(url, source=mistyped)
+    for words in (["--list-archive", mistyped], ["--verify-archive", mistyped],
+                  ["--restore", mistyped, "--dir", fixture.target.folder]):
+        done = run_tool(fixture.binary, *words)
+        assert done.returncode == 1 and "mistyped: the archive's directory does not exist" in done.stderr, done
     node.order("CONFIG", "SET", "maxmemory", int(node.info("memory")["used_memory"]) + 2_000_000)
-    told = failure(url)
+    told = failure(url, has_begun=True)
     count = node.ask("DBSIZE")
     assert "OOM" in told and f"restored keys={count} " in told, (count, told)
     node.order("CONFIG", "SET", "maxmemory", 0)
