@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/owner/copy_mark.h"
 #include "base/log.h"
 #include "config/option_table.h"
 #include "persist/aof/aof_manager.h"
@@ -56,6 +57,7 @@ Status ArchiveSwitch::start() {
   const bool is_snapshot = !std::exchange(is_started_, true) && log_.is_snapshot();
   if (present != nullptr) RETURN_IF_ERROR(present->start(is_snapshot));
   publish_store_rights();
+  mark_copy();
   if (store_rights() == StoreRights::kNone) {
     log::warning("archive", "%s", kCopyWritesNoStore);
   } else if (const ArchiveStats now = stats(); now.state == ArchiveState::kCopy) {
@@ -68,6 +70,24 @@ void ArchiveSwitch::tick() {
   follow_options();
   watch_origin();
   publish_store_rights();
+  mark_copy();
+}
+
+// After a failure, the next tick tries again.
+void ArchiveSwitch::mark_copy() {
+  if (!server_.aof.on.load()) return marked_text_.reset();
+  const OptionsReadGuard reads(server_.options);
+  const Options& options = server_.options.current();
+  const std::string& url = options.archive_url;
+  std::string text;
+  if (const std::optional<Origin> origin = standing_.origin(); origin && origin->is_copy) {
+    text = text_of_reading_copy(origin->url());
+  } else if (!url.empty() && standing_.role_at(url) == Role::kCopy) {
+    text = text_of_unarchived_copy(url);
+  }
+  if ((text == marked_text_ && options.dir == marked_dir_) || !write_copy_mark("log", text)) return;
+  marked_text_ = std::move(text);
+  marked_dir_ = options.dir;
 }
 
 void ArchiveSwitch::watch_origin() {
@@ -118,6 +138,7 @@ void ArchiveSwitch::begin_stop() {
 
 void ArchiveSwitch::end() {
   origin_watch_.reset();
+  if (is_started_) mark_copy();
   if (const std::shared_ptr<Archiver> present = archiver()) present->end();
 }
 

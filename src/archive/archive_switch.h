@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "archive/archiver.h"
 #include "archive/owner/origin_watch.h"
@@ -34,6 +35,7 @@ class ArchiveSwitch final : public Archive {
   void follow_options();
   void watch_origin();
   void publish_store_rights();
+  void mark_copy();
 
   Server& server_;
   aof::AofManager& log_;
@@ -44,6 +46,9 @@ class ArchiveSwitch final : public Archive {
   bool is_started_ = false;
   uint64_t options_version_ = 0;  // that tick() has last compared
   bool is_retiring_ = false;      // The present Archiver has other options, and is stopping.
+  // mark_copy() has last written this text, while `dir` had this value.
+  std::optional<std::string> marked_text_;
+  std::string marked_dir_;
   mutable Mutex mutex_;
   std::shared_ptr<Archiver> archiver_ GUARDED_BY(mutex_);  // nullptr without archive-url
 };

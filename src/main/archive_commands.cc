@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "archive/format/times.h"
+#include "archive/owner/copy_mark.h"
 #include "archive/owner/owner_watch.h"
 #include "archive/reader/backup.h"
 #include "archive/reader/listing.h"
@@ -144,6 +145,9 @@ int run_restore(const CommandLine& line) {
     return fail_with_archive("restore", options, "--as needs an archive, and this is a backup");
   archive::RestoreRequest request = restore_request_of(line, dir);
   request.prepare = [&](const archive::Restored& found) {
+    const bool is_copy = request.role == archive::Role::kCopy;
+    archive::write_copy_mark(dir + "/" + aof::kRestoringName,
+                             is_copy ? archive::text_of_reading_copy(options.archive_url) : "");
     const Status prepared = prepare_restored_node(options, dir, found);
     return prepared.ok() ? give_to_owner_of(dir, options) : prepared;
   };
@@ -162,6 +166,8 @@ int run_restore(const CommandLine& line) {
 
 // Replicas and the members of a group or a cluster share the archive with their master.
 std::optional<std::string> archive_owner_warning(const Options& options) {
+  if (std::string mark = archive::read_copy_mark("log"); options.appendonly && !mark.empty())
+    return mark;
   std::error_code ignored;
   if (options.archive_url.empty() || !options.replicaof.empty() || options.cluster_enabled ||
       std::filesystem::exists("log/archive", ignored) ||

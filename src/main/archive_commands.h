@@ -21,7 +21,8 @@ archive::RestoreRequest restore_request_of(const CommandLine& line, const std::s
 
 // -- for --check-config
 Status try_archive(const Options& options);  // It writes, reads, lists and deletes an object.
-// Returns a warning if this server has never archived, while another one writes to its archive.
+// Returns a warning if the data are a copy, or if this server has never archived while another one
+// writes to its archive.
 std::optional<std::string> archive_owner_warning(const Options& options);
 
 }  // namespace cobnut

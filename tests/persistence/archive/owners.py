@@ -17,6 +17,7 @@ from .fixture import ArchiveFixture, state_of
 
 CLUSTER = ["--cluster-enabled", "yes"]
 WAY_OUT = "ARCHIVE AS SUCCESSOR"
+IS_COPY = "the data in dir are a copy"
 
 
 def restored_as(server: Server) -> str:
@@ -38,6 +39,13 @@ def start_restored(fixture: ArchiveFixture, like: LogNode, flags: Sequence[str],
 
 def histories(fixture: ArchiveFixture) -> set[str]:
     return {name.split("/")[1].rpartition(".")[0] for name in fixture.objects() if name.startswith("histories/")}
+
+
+def check_says(fixture: ArchiveFixture, node: LogNode, *flags: object) -> str:
+    """Returns what --check-config prints for the directory of this server."""
+    check = run_tool(fixture.binary, "--check-config", "--dir", node.folder, "--appendonly", "yes", *flags)
+    assert check.returncode == 0, check
+    return check.stdout
 
 
 def check_writes(server: Server, database: Database, value: str) -> None:
@@ -66,8 +74,19 @@ def test_staging(fixture: ArchiveFixture) -> None:
     fixture.check_points(point)
     fixture.check(wanted)
 
+    staging.order("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", "-@admin")
+    with staging.connect() as client:
+        client.ok("MULTI")
+        assert "not allowed inside a transaction" in str(client.call(*WAY_OUT.split()))
+        assert "EXECABORT" in str(client.call("EXEC"))
+        client.ok("AUTH app any")
+        assert "NOPERM" in str(client.call(*WAY_OUT.split()))
+    assert archive_info(staging)["state"] == "copy"
+    assert IS_COPY in check_says(fixture, staging, *fixture.archive_flags)
+
     staging.order(*WAY_OUT.split())
     await_archived(staging)
+    until("the check finds no copy", lambda: IS_COPY not in check_says(fixture, staging, *fixture.archive_flags))
     assert "--history" in fixture.refusal()
     staging.order("ARCHIVE", "AS", "COPY")
     await_archive(staging, state="copy")
@@ -204,6 +223,10 @@ def test_decided_by_the_restore(fixture: ArchiveFixture) -> None:
     production.pause()
     copy = start_restored(fixture, production, fixture.archive_flags, "--as", "copy")
     assert restored_as(copy) == archive_info(copy)["state"] == "copy"
+    for role in ("copy", "successor"):
+        restore(fixture.binary, fixture.url, (unstarted := fixture.spare()).folder, "--as", role)
+        told = check_says(fixture, unstarted)
+        assert (IS_COPY in told and "only reads its stores" in told) == (role == "copy"), told
     heir = start_restored(fixture, production, fixture.archive_flags, "--as", "successor")
     await_archived(heir)
     assert not restored_as(heir) and "may still write" not in heir.log()
