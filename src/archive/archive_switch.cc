@@ -91,9 +91,9 @@ void ArchiveSwitch::mark_copy() {
 }
 
 void ArchiveSwitch::watch_origin() {
-  const std::optional<Origin> origin = standing_.origin();
+  const std::optional<Origin> origin = standing_.watched();
   const uint64_t role_epoch = server_.replication.role_epoch.load();
-  const bool waits = origin && !origin->is_copy && !server_.replication.is_replica.load();
+  const bool waits = origin && !server_.replication.is_replica.load();
   if (!waits || std::exchange(watched_role_epoch_, role_epoch) != role_epoch) origin_watch_.reset();
   if (!waits || origin_watch_ != nullptr) return;
   const OptionsReadGuard reads(server_.options);

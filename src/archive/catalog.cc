@@ -105,10 +105,21 @@ const ListedHistory* Catalog::successor_of(const History& history) const {
   return nullptr;
 }
 
+bool Catalog::has_given_way(const History& history) const {
+  return history.end_reason == EndReason::kDemoted && successor_of(history) == nullptr;
+}
+
+// A guest that took over knows nothing of the changes that the owner could not send. So the owner's
+// return decides, if there is one.
 int64_t Catalog::end_ms_of(const History& history) const {
   const ListedHistory* const successor = successor_of(history);
-  const bool knows_more = successor != nullptr && successor->parent == history.name;
-  return std::max(history.until_ms, knows_more ? successor->leaves_ms - 1 : 0);
+  if (successor == nullptr || successor->parent != history.name) return history.until_ms;
+  const ListedHistory* witness = successor;
+  for (const auto& [name, other] : histories) {
+    if (witness->is_takeover && !other.is_takeover && other.parent == history.name)
+      witness = &other;
+  }
+  return std::max(history.until_ms, witness->leaves_ms - 1);
 }
 
 Result<Catalogs> read_catalogs(Bucket& bucket) {

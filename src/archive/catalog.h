@@ -42,6 +42,8 @@ struct Catalog {
   // descendant replaces it only if it has made no later change, or if its master has stepped down
   // (L5).
   const ListedHistory* successor_of(const History& history) const;
+  // Returns whether its master has stepped down, and no history continues its data.
+  bool has_given_way(const History& history) const;
   // Returns the last time that this history can restore. That may be later than its manifest says,
   // because the successor knows for how long nothing had changed.
   int64_t end_ms_of(const History& history) const;

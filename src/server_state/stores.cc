@@ -257,13 +257,16 @@ Promotion Stores::promotion_in(uint64_t role_epoch) const {
   return promotion_.first == role_epoch ? promotion_.second : Promotion();
 }
 
-bool Stores::awaits_fence() const {
+bool Stores::lacks_a_name() const {
   const uint64_t role_epoch = server_.replication.role_epoch.load();
   const MutexLock lock(mutex_);
-  return role_epoch != first_role_epoch &&
-         std::ranges::any_of(all_, [role_epoch](const StorePointer& store) {
-           return store->writes() && store->progress.fenced_role_epoch.load() != role_epoch;
-         });
+  return std::ranges::any_of(all_, [role_epoch](const StorePointer& store) {
+    return store->writes() && store->progress.fenced_role_epoch.load() != role_epoch;
+  });
+}
+
+bool Stores::awaits_fence() const {
+  return server_.replication.role_epoch.load() != first_role_epoch && lacks_a_name();
 }
 
 void Stores::note_number(uint64_t number) { raise_to(last_number_, number); }

@@ -207,6 +207,8 @@ class Stores {
   // delivers its messages, so it answers no PING first, however late the follower is.
   void guard_near_caches(int64_t now_ms);
   Promotion promotion_in(uint64_t role_epoch) const;
+  // Returns whether some writer has not got its name in its store since the role last changed.
+  bool lacks_a_name() const;
   // This node was promoted, and a batch of its predecessor may still land. No slot may leave it.
   bool awaits_fence() const;
   StoreStats stats(const Store& store, MapNumber map) const;

@@ -55,7 +55,7 @@ class ManifestLine {
   bool read(Bytes key, Fields&... fields) {
     if (words_.empty() || words_[0] != key) return false;
     require(words_.size() > sizeof...(fields));
-    size_t index = 0;
+    [[maybe_unused]] size_t index = 0;
     if (!is_malformed_) (parse(words_[++index], fields), ...);
     return !is_malformed_;
   }

@@ -154,6 +154,7 @@ std::string encode_history(const VersionId& id, const History& history) {
   ManifestText text(id.name());
   text.add("server", history.server, history.keep_ms);
   if (history.sign_ms != 0) text.add("signs", history.sign_ms);
+  if (history.is_takeover) text.add("takeover");
   for (const std::string& ancestor : history.ancestors) text.add("ancestor", ancestor);
   if (!history.parent.empty())
     text.add("parent", history.parent, history.leaves_ms, history.inherited_ms);
@@ -179,6 +180,7 @@ Result<History> decode_history(const VersionId& id, Bytes object) {
   const Status read = read_manifest(id.name(), object, [&](ManifestLine& line) {
     line.read("server", history.server, history.keep_ms);
     line.read("signs", history.sign_ms);
+    history.is_takeover |= line.read("takeover");
     if (std::string name; line.read("ancestor", name) && line.require(is_history_name(name)))
       history.ancestors.push_back(name);
     if (line.read("parent", history.parent, history.leaves_ms, history.inherited_ms))

@@ -100,6 +100,8 @@ struct History {
   std::string name, server;
   int64_t keep_ms = 0;  // Its master has this archive-keep.
   int64_t sign_ms = 0;  // Even an idle master writes a manifest this often. With 0 it does not.
+  // Its server has taken the archive over: its data were restored, or came from elsewhere.
+  bool is_takeover = false;
 
   // Its data have passed through these histories, the newest first. The last one had no ancestors.
   std::vector<std::string> ancestors;

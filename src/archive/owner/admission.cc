@@ -57,9 +57,7 @@ void Admission::tick() {
   const std::optional<Origin> origin = standing_.origin();
   // A copy that has found a name taken shares the owner's stores. It must not find that name free
   // after its own restart.
-  const auto is_locked_out = [](const StorePointer& store) { return store->stats().is_fenced; };
-  if (!origin && std::ranges::any_of(server_.stores.all(), is_locked_out))
-    standing_.set_origin(Origin::of_copy(url_));
+  if (!origin && is_locked_out(server_)) standing_.set_origin(Origin::of_copy(url_));
   if (!was_admitted_.load()) return;
   // The owner may have taken its data back from a restored copy, as that one's replica. Otherwise
   // an operator has sent ARCHIVE AS COPY.
@@ -120,15 +118,20 @@ Result<bool> Admission::watch_owner(LiveHistory& live, Bucket& whole, Health& he
   OwnerWatch watch(whole, live.shard(), role(), live.ancestors());
   if (!live.shard().empty()) watch.heed_other_clusters(shards_of_cluster(server_), live.slots());
   for (int64_t retry_ms = kRetryLeastMs;;) {
-    if (const Role now = role(); now == Role::kSuccessor || now == Role::kCopy)
+    if (const Role now = role(); now == Role::kSuccessor || now == Role::kCopy) {
+      live.note_takeover();
       return now == Role::kSuccessor;
+    }
     const bool waits = !obstacle().empty();
     Result<OwnerWatch::Verdict> verdict =
         waits ? watch.look(monotonic_clock_ms()) : look_or_create(watch, whole);
     RETURN_IF_ERROR(pause(0));
     verdict.ok() ? health.recover(Health::kTransfer)
                  : health.fail(Health::kTransfer, verdict.error());
-    if (verdict.ok() && *verdict == kGone && !awaits_origin()) return true;
+    if (verdict.ok() && *verdict == kGone && !awaits_origin()) {
+      if (watch.role() == Role::kGuest) take_over(live);
+      return true;
+    }
     if (verdict.ok() && *verdict == kAlive && role() != Role::kSuccessor) {
       become_copy(watch);
       return false;
@@ -158,6 +161,16 @@ void Admission::begin_wait(const OwnerWatch& watch) {
   log::warning("archive", "%s", text.c_str());
   const MutexLock lock(mutex_);
   obstacle_ = text;
+}
+
+// An owner that still holds a name in a store may have lost only the bucket.
+void Admission::take_over(LiveHistory& live) {
+  live.note_takeover();
+  if (!waits_as_guest_.load() || !server_.stores.lacks_a_name()) return;
+  if (standing_.origin() || standing_.watched()) return;
+  const std::vector<std::string> ancestors = live.ancestors();
+  standing_.set_silent_owner(
+      {false, live.shard(), ancestors.empty() ? "" : ancestors.front(), {{"url", url_}}});
 }
 
 void Admission::become_copy(const OwnerWatch& watch) {

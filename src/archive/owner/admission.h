@@ -41,6 +41,7 @@ class Admission {
                            const Uploader::Pause& pause);
   bool awaits_origin() const;
   void begin_wait(const OwnerWatch& watch);
+  void take_over(LiveHistory& live);
   void become_copy(const OwnerWatch& watch);
 
   Server& server_;

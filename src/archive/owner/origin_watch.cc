@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "archive/owner/owner_watch.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "server_state/server.h"
 
 namespace cobnut::archive {
 
@@ -32,38 +32,50 @@ Status OriginWatch::start() {
 void OriginWatch::run() {
   constexpr int64_t kRetryMs = 3000;
   OwnerWatch watch(*bucket_, origin_.shard, Role::kGuest, {});
-  bool has_told_wait = false, has_told_failure = false;
   while (!thread_.is_stopping()) {
     std::vector<std::string> own = lineage_of(server_);
     own.erase(std::ranges::find(own, origin_.history), own.end());
-    Result<OwnerWatch::Verdict> verdict = watch.look(monotonic_clock_ms(), own);
-    if (thread_.is_stopping()) return;
-    if (verdict.ok() && *verdict != OwnerWatch::Verdict::kUnknown)
-      return conclude(*verdict == OwnerWatch::Verdict::kAlive, watch.owner());
-    if (verdict.ok() && !std::exchange(has_told_wait, true)) {
-      log::info("archive", "these data are restored, and their original %s may still be alive",
-                printable(watch.owner()).c_str());
-    }
-    if (!verdict.ok() && !std::exchange(has_told_failure, true)) {
-      log::warning("archive",
-                   "these data are restored, and %s cannot tell whether their original is alive: "
-                   "%s. Send ARCHIVE AS COPY or ARCHIVE AS SUCCESSOR",
-                   printable(origin_.url()).c_str(), printable(verdict.error()).c_str());
+    Result<Verdict> verdict = watch.look(monotonic_clock_ms(), own);
+    if (thread_.is_stopping() || !standing_.watched()) return;
+    const bool is_alive = verdict.ok() && *verdict == Verdict::kAlive;
+    const bool has_succeeded = !standing_.origin();
+    if (is_alive && (!has_succeeded || is_locked_out(server_))) return become_copy(watch.owner());
+    if (has_succeeded || (verdict.ok() && *verdict == Verdict::kGone)) {
+      succeed(has_succeeded);
+    } else {
+      tell_wait(verdict, watch.owner());
     }
     thread_.wait_for(std::chrono::milliseconds(verdict.ok() ? watch.pause_ms() : kRetryMs));
   }
 }
 
-void OriginWatch::conclude(bool is_alive, const std::string& owner) {
-  const std::optional<Origin> present = standing_.origin();
-  if (!present || present->is_copy) return;  // An operator has decided meanwhile.
-  if (!is_alive) {
-    log::info("archive", "the original of these restored data is gone, so this is its successor");
-    return standing_.set_origin(std::nullopt);
+void OriginWatch::tell_wait(const Result<Verdict>& verdict, const std::string& owner) {
+  if (verdict.ok() && !std::exchange(has_told_wait_, true)) {
+    log::info("archive", "these data are restored, and their original %s may still be alive",
+              printable(owner).c_str());
   }
+  if (!verdict.ok() && !std::exchange(has_told_failure_, true)) {
+    log::warning("archive",
+                 "these data are restored, and %s cannot tell whether their original is alive: "
+                 "%s. Send ARCHIVE AS COPY or ARCHIVE AS SUCCESSOR",
+                 printable(origin_.url()).c_str(), printable(verdict.error()).c_str());
+  }
+}
+
+void OriginWatch::succeed(bool has_succeeded) {
+  if (!has_succeeded && !std::exchange(has_told_succession_, true))
+    log::info("archive", "the original of these restored data is gone, so this is its successor");
+  if (server_.stores.lacks_a_name()) {
+    standing_.set_silent_owner(origin_);
+  } else {
+    standing_.set_origin(std::nullopt);
+  }
+}
+
+void OriginWatch::become_copy(const std::string& owner) {
   log::warning("archive",
-               "the original of these restored data, %s, is alive. So this server is a copy, and "
-               "writes to no store. If it replaces the original, send ARCHIVE AS SUCCESSOR",
+               "the original of these data, %s, is alive. So this server is a copy, and writes to "
+               "no store. If it replaces the original, send ARCHIVE AS SUCCESSOR",
                printable(owner).c_str());
   Origin copy = origin_;
   copy.is_copy = true;

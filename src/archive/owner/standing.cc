@@ -1,5 +1,6 @@
 #include "archive/owner/standing.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "archive/format/names.h"
@@ -13,6 +14,7 @@ namespace cobnut::archive {
 namespace {
 
 constexpr Bytes kRoleRecord = "archive-role", kOriginRecord = "archive-origin";
+constexpr Bytes kSilent = "silent ";
 
 std::vector<std::string> words_of_record(Bytes text) {
   return split_quoted(text).value_or(std::vector<std::string>());
@@ -82,7 +84,15 @@ Role Standing::role_at(const std::string& url) const {
 }
 
 std::optional<Origin> Standing::origin() const {
-  return Origin::decode(server_.replica_set_records.get(kOriginRecord));
+  const std::string text = server_.replica_set_records.get(kOriginRecord);
+  return text.starts_with(kSilent) ? std::nullopt : Origin::decode(text);
+}
+
+std::optional<Origin> Standing::watched() const {
+  std::string text = server_.replica_set_records.get(kOriginRecord);
+  if (text.starts_with(kSilent)) text.erase(0, kSilent.size());
+  const std::optional<Origin> origin = Origin::decode(text);
+  return origin && !origin->is_copy ? origin : std::nullopt;
 }
 
 void Standing::set_role(Role role, const std::string& url) {
@@ -91,6 +101,10 @@ void Standing::set_role(Role role, const std::string& url) {
 
 void Standing::set_origin(const std::optional<Origin>& origin) {
   post_record(kOriginRecord, origin ? origin->encode() : "");
+}
+
+void Standing::set_silent_owner(const Origin& owner) {
+  post_record(kOriginRecord, std::string(kSilent) + owner.encode());
 }
 
 void Standing::decide(Role role, const std::string& url, Effects* effects) {
@@ -117,6 +131,11 @@ void Standing::post_record(Bytes name, std::string value) {
           feed.write_replica_set_record(name, value);
         }
       });
+}
+
+bool is_locked_out(const Server& server) {
+  return std::ranges::any_of(server.stores.all(),
+                             [](const StorePointer& store) { return store->stats().is_fenced; });
 }
 
 }  // namespace cobnut::archive

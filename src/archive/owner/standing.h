@@ -3,7 +3,8 @@
 //
 //   archive-role    "promoted", "guest", or "copy" or "successor" and a URL. An owner has none.
 //   archive-origin  Restored data have it until they have succeeded their original. So has any
-//                   other copy that must not write to its stores.
+//                   other copy that must not write to its stores. A successor keeps it, marked as
+//                   silent, until it has its names in those stores.
 //
 // Any thread.
 #pragma once
@@ -59,10 +60,14 @@ class Standing {
 
   Role role_at(const std::string& url) const;
   std::optional<Origin> origin() const;
+  // Returns the server whose signs of life can still make these data a copy. That is an original
+  // whose fate is unknown, or a silent owner that may hold a name in a store.
+  std::optional<Origin> watched() const;
 
-  // These two take effect soon, unless the record or the server's role changes before that.
+  // These three take effect soon, unless the record or the server's role changes before that.
   void set_role(Role role, const std::string& url);
   void set_origin(const std::optional<Origin>& origin);
+  void set_silent_owner(const Origin& owner);  // set_origin() replaces it.
   // Carries out ARCHIVE AS. `url` is empty without archive-url. REQUIRES: all shards are held.
   void decide(Role role, const std::string& url, Effects* effects);
 
@@ -72,5 +77,8 @@ class Standing {
   Server& server_;
   aof::ChangeFeed& feed_;
 };
+
+// Returns whether another server is known to hold a name of this one in a store.
+bool is_locked_out(const Server& server);
 
 }  // namespace cobnut::archive

@@ -109,6 +109,32 @@ Candidates fillers_of_gap(const Catalog& catalog, int64_t time_ms) {
   return fillers;
 }
 
+// Returns whether the owner had fallen silent by that time, a guest had taken over, and `later` is
+// the owner's return. The owner may then have been alive all along, without the bucket.
+bool is_absent_owner(const Catalog& catalog, const ListedHistory& later, int64_t time_ms) {
+  const ListedHistory* const parent = catalog.find(later.parent);
+  if (parent == nullptr || !later.is_restorable() || later.is_takeover) return false;
+  if (time_ms <= parent->until_ms || later.since_ms <= time_ms) return false;
+  const auto is_guest = [&](const auto& entry) {
+    const ListedHistory& each = entry.second;
+    return each.is_takeover && each.since_ms <= time_ms && parent->until_ms < each.until_ms &&
+           !later.descends_from(each);
+  };
+  return !catalog.has_given_way(later) && std::ranges::any_of(catalog.histories, is_guest);
+}
+
+// Adds the returns of absent owners, each in the place of its ancestors.
+Candidates with_absent_owners(const Catalog& catalog, Candidates candidates, int64_t time_ms) {
+  for (const auto& [name, history] : catalog.histories) {
+    const ListedHistory* const later = &history;
+    if (!is_absent_owner(catalog, *later, time_ms)) continue;
+    std::erase_if(candidates,
+                  [&](auto* each) { return each == later || later->descends_from(*each); });
+    candidates.insert(candidates.begin(), later);
+  }
+  return candidates;
+}
+
 // ---- the flags of --restore
 
 // The slots of a shard at some time, and what its archive says about its life up to then.
@@ -234,11 +260,20 @@ const Flush* same_flush_in(const History& history, int64_t time_ms) {
   return is_same && nearest->time_ms <= time_ms ? &*nearest : nullptr;
 }
 
-Result<const ListedHistory*> history_named(const Catalog& catalog, const std::string& name) {
-  const ListedHistory* const history = catalog.find(name);
+// For a time before the history's oldest point, it returns the ancestor that held its data then.
+Result<const ListedHistory*> history_named(const Catalog& catalog, const std::string& name,
+                                           int64_t time_ms) {
+  const ListedHistory* history = catalog.find(name);
   if (history == nullptr)
     return Error{"the archive has no history " + printable(name) + ": see --list-archive"};
   if (!history->is_readable) return Error{history->problem};
+  while (time_ms < history->since_ms && history->base_at(time_ms) == nullptr) {
+    const ListedHistory* const parent = catalog.find(history->parent);
+    if (parent == nullptr || !parent->is_restorable() || parent->since_ms >= history->since_ms)
+      break;
+    if (time_ms > parent->until_ms && time_ms >= history->leaves_ms) break;
+    history = parent;
+  }
   return history;
 }
 
@@ -256,20 +291,20 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
   const Candidates all = candidates;
   prefer(candidates, [&](const History& each) { return time_ms <= each.changed_ms; });
   prefer(candidates, [&](const History& each) {
-    return each.end_reason != EndReason::kDemoted || time_ms <= each.until_ms ||
-           catalog.successor_of(each);
+    return !catalog.has_given_way(each) || time_ms <= each.until_ms;
   });
   prefer(candidates, [&](const ListedHistory& each) {
     return std::ranges::none_of(candidates, [&](auto* other) { return outdates(*other, each); });
   });
   for (const ListedHistory* other : all) {
     if (candidates.size() == 1 && are_rivals(catalog, *candidates[0], *other, time_ms))
-      return ask_for_history(all);
+      return ask_for_history(with_absent_owners(catalog, all, time_ms));
   }
   if (candidates.empty() || (candidates.size() == 1 && is_in_gap(catalog, *candidates[0], time_ms)))
     candidates = fillers_of_gap(catalog, time_ms);
   if (candidates.empty()) return name_nearest_points(catalog, time_ms);
-  if (candidates.size() > 1) return ask_for_history(candidates);
+  const Candidates lines = with_absent_owners(catalog, candidates, time_ms);
+  if (candidates.size() > 1 || lines.size() > 1) return ask_for_history(lines);
   return candidates[0];
 }
 
@@ -339,8 +374,8 @@ Result<Choice> choose(const Catalogs& catalogs, const Wish& wish, int64_t now_ms
   }
   const int64_t time_ms = choice.time_ms - (choice.before ? 1 : 0);
   const Catalog& catalog = catalogs.at(*shard);
-  auto history =
-      wish.history.empty() ? history_at(catalog, time_ms) : history_named(catalog, wish.history);
+  auto history = wish.history.empty() ? history_at(catalog, time_ms)
+                                      : history_named(catalog, wish.history, time_ms);
   RETURN_IF_ERROR(history);
   const Flush* const own = choice.before ? same_flush_in(**history, choice.time_ms) : nullptr;
   if (own != nullptr)

@@ -63,7 +63,9 @@ struct ShardLister {
     }
   }
 
+  // A backlog makes a span begin before its history, so the names do not give the order.
   void add_all() {
+    std::vector<const ListedHistory*> spans;
     for (const auto& [name, history] : catalog.histories) {
       // The pruner deletes the bases of an expired history first.
       const bool is_young = wall_clock_ms() - history.until_ms < history.keep_ms;
@@ -73,8 +75,10 @@ struct ShardLister {
       if (!history.problem.empty()) add_problem(history.problem);
       if (!history.is_readable) continue;
       check_objects(history);
-      add_span(history);
+      spans.push_back(&history);
     }
+    std::ranges::stable_sort(spans, {}, &ListedHistory::oldest_ms);
+    for (const ListedHistory* history : spans) add_span(*history);
   }
 
   Bucket& bucket;

@@ -1,13 +1,11 @@
 #include "archive/reader/unfinished_log.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <set>
 
-#include "base/descriptor.h"
+#include "archive/file_scanner.h"
 #include "persist/aof/files/log_backup.h"
 
 namespace cobnut::archive {
@@ -15,17 +13,14 @@ namespace {
 
 using Kind = aof::FileHeader::Kind;
 
-bool has_size_and_salt(const aof::LogDirectory& directory, const BaseFile& wanted) {
+bool is_whole(const aof::LogDirectory& directory, const BaseFile& wanted) {
   const auto& [name, archived] = wanted;
   const std::string path = aof::file_name(name.number, name.kind);
-  const Descriptor file(openat(directory.descriptor(), path.c_str(), O_RDONLY | O_CLOEXEC));
-  struct stat about {};
-  char bytes[aof::FileHeader::kBytes];
-  if (!file.is_open() || fstat(file.get(), &about) != 0) return false;
-  if (pread(file.get(), bytes, sizeof bytes, 0) != sizeof bytes) return false;
-  Result<aof::FileHeader> header = aof::decode_file_header({bytes, sizeof bytes});
-  return header.ok() && header->salt == salt_of_whole(archived) &&
-         static_cast<uint64_t>(about.st_size) == archived.end;
+  FileScanner scanner;
+  return scanner.take(openat(directory.descriptor(), path.c_str(), O_RDONLY | O_CLOEXEC), name)
+             .ok() &&
+         scanner.header().salt == salt_of_whole(archived) && scanner.size() == archived.end &&
+         scanner.scan(0, UINT64_MAX).ok();
 }
 
 void remove_except(const aof::LogDirectory& directory, const std::set<aof::FileName>& kept) {
@@ -44,7 +39,8 @@ void remove_except(const aof::LogDirectory& directory, const std::set<aof::FileN
 // It is as secret as the original's salt, and differs from it.
 uint64_t salt_of_whole(const ArchivedFile& file) { return ~file.salt; }
 
-// A restore syncs each file before it creates the next one. So a file is whole if the next exists.
+// A restore syncs each file before it creates the next one. So a file is on the disk if the next
+// exists.
 std::vector<BaseFile> keep_whole_files(const aof::LogDirectory& directory, const Base& base) {
   std::vector<BaseFile> files(base.files.begin(), base.files.end());
   std::ranges::stable_partition(files, [](auto& file) { return file.first.kind == Kind::kKept; });
@@ -52,7 +48,7 @@ std::vector<BaseFile> keep_whole_files(const aof::LogDirectory& directory, const
   auto lacking = files.begin();
   for (; lacking + 1 != files.end(); ++lacking) {
     const aof::FileName next = lacking[1].first;
-    if (!directory.has(next.number, next.kind) || !has_size_and_salt(directory, *lacking)) break;
+    if (!directory.has(next.number, next.kind) || !is_whole(directory, *lacking)) break;
     kept.insert(lacking->first);
   }
   remove_except(directory, kept);

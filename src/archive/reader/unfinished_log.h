@@ -1,5 +1,5 @@
 // A restore that was killed, or has lost its bucket, leaves its files in log.restoring. The next
-// one keeps those that are whole files of its own base, and so resumes.
+// one keeps those that are whole files of its own base with sound checksums, and so resumes.
 #pragma once
 
 #include <cstdint>

@@ -93,6 +93,7 @@ Status HistoryWriter::await_first_base() {
 // The second one adds the parent.
 Status HistoryWriter::open_history() {
   history_.ancestors = source_.ancestors();
+  history_.is_takeover = source_.is_takeover();
   history_.since_ms = next_base_.time_ms;
   history_.changed_ms = next_base_.time_ms;
   history_.until_ms = next_base_.time_ms;
@@ -191,9 +192,12 @@ Status HistoryWriter::run_round() {
   const Progress progress = source_.update();
   if (progress.has_ended() && phase_ == Phase::kRestorable) become(Phase::kDraining);
 
-  // A shutdown leaves time to complete the first base. Any other end gives that base up.
+  // A shutdown leaves time to complete the first base. Any other end gives that base up. A
+  // borrowed base makes the history restorable all the same, so its end must be known.
   if (phase_ == Phase::kFirstBase && progress.has_ended() &&
       progress.end_reason != EndReason::kStopped) {
+    history_.end_reason = progress.end_reason;
+    if (history_.newest_base.number != 0) RETURN_IF_ERROR(put_manifest());
     become_ended();
     return Ok{};
   }

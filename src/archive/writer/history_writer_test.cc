@@ -41,6 +41,7 @@ struct ScriptedMaster final : HistorySource {
   bool has_archived_all() const override {
     return archived && archived->end.changed == written.changed;
   }
+  bool is_takeover() const override { return false; }
   bool take_other_master() override { return std::exchange(has_other_master, false); }
 
   void begin_file(uint8_t flags = 0) {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "archive/catalog.h"
-#include "archive/writer/file_scanner.h"
+#include "archive/file_scanner.h"
 
 namespace cobnut::archive {
 

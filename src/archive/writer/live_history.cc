@@ -1,5 +1,7 @@
 #include "archive/writer/live_history.h"
 
+#include <utility>
+
 #include "archive/owner/standing.h"
 #include "base/assert.h"
 #include "base/log.h"
@@ -178,10 +180,12 @@ bool LiveHistory::is_synced(const aof::LogEnd& end) {
 
 void LiveHistory::note_other_master(const std::string& server) {
   if (!serves() || update().has_ended()) return;
+  has_other_master_.store(true);
+  const MutexLock lock(mutex_);
+  if (std::exchange(named_master_, server) == server) return;
   log::warning("archive",
                "the server %s has also written to archive-url, so a restore may ask for --history",
                printable(server).c_str());
-  has_other_master_.store(true);
 }
 
 void LiveHistory::note_archived(const Point& point) {

@@ -37,6 +37,7 @@ class LiveHistory final : public HistorySource {
   void begin(aof::ChangeFeed& feed);
   bool has_begun() const;
   std::string slots() const;  // The master has these now.
+  void note_takeover() { is_takeover_.store(true); }
   // The pruner reports that `server` has begun a later history in this archive. If this master
   // still leads, the writer must show that in a manifest, even if no key changes (L5).
   void note_other_master(const std::string& server);
@@ -48,6 +49,7 @@ class LiveHistory final : public HistorySource {
   const std::string& shard() const override { return shard_; }
   std::vector<std::string> ancestors() const override;
   std::vector<SlotChange> slot_changes() const override;
+  bool is_takeover() const override { return is_takeover_.load(); }
   Progress update() override;  // The main thread calls it too, since a transfer may take long.
   bool serves() const override;
   void end(EndReason end_reason) override;
@@ -69,7 +71,7 @@ class LiveHistory final : public HistorySource {
   const uint64_t role_epoch_;  // The history ends when the server's epoch differs from this one.
   const std::string name_, shard_;
   const std::shared_ptr<aof::LogTail> tail_;
-  std::atomic<bool> has_other_master_{false};
+  std::atomic<bool> has_other_master_{false}, is_takeover_{false};
 
   mutable Mutex mutex_;
   // Whether begin() has written this history's name, and those of its ancestors, to the log.
@@ -79,6 +81,7 @@ class LiveHistory final : public HistorySource {
   Progress progress_ GUARDED_BY(mutex_);
   Point waiting_ GUARDED_BY(mutex_);  // This point may still wait for the synchronous replicas.
   std::optional<Point> archived_ GUARDED_BY(mutex_);
+  std::string named_master_ GUARDED_BY(mutex_);  // The log has told of this other master.
 };
 
 }  // namespace cobnut::archive

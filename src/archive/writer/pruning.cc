@@ -37,12 +37,19 @@ struct PruningPass {
     needed.add_from({{history, Series::Kind::kBase}, base.next_base_piece});
   }
 
+  bool was_taken_over(const ListedHistory& history) const {
+    return std::ranges::any_of(catalog.histories, [&](const auto& entry) {
+      return entry.second.is_takeover && entry.second.descends_from(history);
+    });
+  }
+
   // A history stays for the longest archive-keep of this server, its writer and its descendants'
-  // writers (L11). Only an operator's order lets ours alone count for our ancestors.
+  // writers (L11). Only an operator's order lets ours alone count for our ancestors, and not for
+  // those before a takeover: their master may have lost only the bucket.
   int64_t keep_ms_of(const ListedHistory& history) const {
     if (history.name == own) return keep_ms;
     const bool is_ordered = retention.is_forced && catalog.successor_of(history) != nullptr &&
-                            catalog.find(own)->descends_from(history);
+                            catalog.find(own)->descends_from(history) && !was_taken_over(history);
     int64_t longest_ms = std::max(keep_ms, is_ordered ? 0 : history.keep_ms);
     for (const auto& [name, other] : catalog.histories) {
       if (name != own && other.descends_from(history) && catalog.successor_of(other) == nullptr)
@@ -180,13 +187,16 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
   return checked;
 }
 
-// Returns the server of the newest history that began after the last change of `own`, and is none
-// of its ancestors. The result is empty if there is no such history.
+// Returns the server of the newest history that is no ancestor of `own`, and either began after its
+// last change or has run beside it lately. The result is empty if there is no such history.
 std::string find_other_master(const Catalog& catalog, const ListedHistory& own) {
   std::string server;
   for (const auto& [name, other] : catalog.histories) {
     if (name == own.name || !other.is_restorable() || own.descends_from(other)) continue;
-    if (other.since_ms >= own.changed_ms) server = other.server;
+    const int64_t lately_ms = own.until_ms - History::kSignsMissed * other.sign_ms;
+    const bool runs_beside =
+        other.end_reason == EndReason::kOpen && other.until_ms >= std::max(lately_ms, own.since_ms);
+    if (other.since_ms >= own.changed_ms || runs_beside) server = other.server;
   }
   return server;
 }

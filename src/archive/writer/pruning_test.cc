@@ -63,6 +63,16 @@ TEST_CASE_FIXTURE(PruningTest, "pruning keeps what a point within archive-keep n
     CHECK(prune(archive, first.name, {1100, 1000})->other_master == "drill:6379");
     CHECK(prune(archive, copy.name, {1100, 1000})->other_master.empty());
   }
+  SUBCASE("a busy master learns of another one that has lately run beside it") {
+    History staging = archive.add_history(150, 280);
+    staging.server = "staging:6379";
+    staging.sign_ms = 10;
+    archive.publish(staging);
+    CHECK(prune(archive, first.name, {300, 1000})->other_master == "staging:6379");
+    first.until_ms = 400;
+    archive.publish(first);
+    CHECK(prune(archive, first.name, {400, 1000})->other_master.empty());
+  }
   SUBCASE("a refused deletion stops no other, and its base stays whole") {
     History other = archive.add_history(400, 500);
     archive.add_base(other, 450);
@@ -104,6 +114,13 @@ TEST_CASE_FIXTURE(PruningTest, "a history stays as long as any of its writers as
     CHECK(has(BaseId{first.name, 1, 100}));
     CHECK(prune(archive, second.name, {1100, 1, true}).ok());
     CHECK(!has(VersionId{first.name, 1}));
+  }
+  SUBCASE("an order does not reach the histories before a takeover") {
+    History drill = archive.add_history(400, 500, &first);
+    drill.is_takeover = true;
+    archive.publish(drill);
+    CHECK(prune(archive, drill.name, {1100, 1, true}).ok());
+    CHECK(has(BaseId{first.name, 1, 100}));
   }
   SUBCASE("an ancestor stays as long as another line that continues it asks") {
     History production = archive.add_history(400, 500, &first);

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "archive/bucket.h"
-#include "archive/writer/file_scanner.h"
+#include "archive/file_scanner.h"
 #include "archive/writer/health.h"
 
 namespace cobnut::archive {

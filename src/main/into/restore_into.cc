@@ -72,7 +72,8 @@ class RestoreInto {
       request.wish.shard = shard;
       Result<archive::Restored> restored = archive::restore(request, stderr);
       RETURN_IF_ERROR(restored);
-      fprintf(stderr, "loading the data of %s%s\n", archive::utc_text(restored->time_ms).c_str(),
+      fprintf(stderr, "loading the data of %s%s%s\n", archive::utc_text(restored->time_ms).c_str(),
+              restored->history.empty() ? "" : (", history " + restored->history).c_str(),
               restored->slots.empty() ? "" : (", slots " + restored->slots).c_str());
       RETURN_IF_ERROR(copy_data(restored->time_ms));
       fs::remove_all(dir_, ignored);

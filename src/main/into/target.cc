@@ -197,8 +197,9 @@ Result<Target::Info> Target::ask_info(const Address& address) {
       (*link)->call({"INFO", "replication", "cluster", "failover"});
   if (!answer) {
     const std::string& problem = (*link)->tls_problem();
+    const std::string need = tls_ != nullptr ? "--tls-cert-file" : "rediss://";
     return Error{address.text() + " does not answer: " +
-                 (problem.empty() ? "check its port, and whether it needs rediss://" : problem)};
+                 (problem.empty() ? "check its port, and whether it needs " + need : problem)};
   }
   if (answer->is_error()) return Error{address.text() + " answers " + printable(answer->text)};
   const Info info = fields_of(answer->text, '\n', ':');

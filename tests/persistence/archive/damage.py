@@ -142,7 +142,7 @@ def test_interrupted(fixture: ArchiveFixture) -> None:
 
 
 def test_restore_resumes(fixture: ArchiveFixture) -> None:
-    """a repeated restore fetches no file again that a failed one has completed, unless another archive gave it"""
+    """a repeated restore fetches no file again that a failed one has completed, unless it is foreign or damaged"""
     def fail_midway(node: LogNode) -> list[pathlib.Path]:
         fixture.write(node, 50)
         node.compact_generations()
@@ -164,6 +164,15 @@ def test_restore_resumes(fixture: ArchiveFixture) -> None:
     assert run.returncode == 0 and "resuming" in run.stderr, run
     target.restart(target.kill).close()
     assert_same(state_of(target), state_of(node), run)
+
+    fixture.clear_target()
+    fail_midway(other := fixture.logged())
+    kept = min(pathlib.Path(target.folder, "log.restoring").glob("[0-9]*"), key=lambda path: path.stat().st_mtime_ns)
+    content = kept.read_bytes()
+    kept.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
+    run = archive.try_restore(fixture.binary, fixture.mount / other.name, target.folder)
+    target.restart(target.kill).close()
+    assert_same(state_of(target), state_of(other), run)
 
 
 def test_failing_disk_of_restore(fixture: ArchiveFixture) -> None:

@@ -13,7 +13,7 @@ from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.fixtures.stores import BEHIND, MAP, THROUGH, map_of
 from tests.harness.marks import long, sanitized
 
-from .fixture import ArchiveFixture, state_of
+from .fixture import INTERVAL, ArchiveFixture, state_of
 
 CLUSTER = ["--cluster-enabled", "yes"]
 WAY_OUT = "ARCHIVE AS SUCCESSOR"
@@ -243,6 +243,62 @@ def test_production_takes_its_data_back(fixture: ArchiveFixture) -> None:
     production.order("REPLICAOF", "NO", "ONE")
     await_archived(production)
     assert not restored_as(production)
+
+
+def guests_during_outage(fixture: ArchiveFixture, production: LogNode, *kinds: str) -> list[LogNode]:
+    """They reach the archive by another path, so they find production silent and take over."""
+    url = fixture.volume / "archive"
+    guests = [fixture.spare() for _ in kinds]
+    for kind, guest in zip(kinds, guests):
+        if kind == "restored":
+            restore(fixture.binary, url, guest.folder)
+        guest.flags = [*guest.flags, "--archive-url", str(url), "--archive-interval", INTERVAL]
+        guest.restart(guest.kill, production.maps).close()
+    for guest in guests:
+        await_archived(guest)
+    return guests
+
+
+@sanitized
+def test_owner_returns_to_the_bucket(fixture: ArchiveFixture) -> None:
+    """servers that took over while production lacked only the bucket become copies, and never get its name"""
+    database = database_of(fixture, "sqlite")
+    production = fixture.archiving(maps=map_of(database.fields(), THROUGH))
+    check_writes(production, database, "first")
+    await_archived(production)
+    with fixture.away():
+        guests = guests_during_outage(fixture, production, "restored", "empty")
+        check_writes(production, database, "second")
+    for guest in guests:
+        until(f"{guest.name} only reads", lambda: restored_as(guest) == "copy")
+    production.terminate()
+    for guest in guests:
+        guest.restart(guest.kill).close()
+        assert WAY_OUT in str(guest.ask("SET", "m:1", "guest"))
+    production.restart(production.kill).close()
+    check_writes(production, database, "last")
+
+
+def test_guest_during_outage(fixture: ArchiveFixture) -> None:
+    """a guest neither prunes the points of an owner that lacks the bucket, nor is restored in its place"""
+    production = fixture.archiving()
+    before = fixture.archived_point(production)
+    with fixture.away():
+        guest, = guests_during_outage(fixture, production, "restored")
+        guest.order("SET", "who", "guest")
+        idle = fixture.point(production)
+        fixture.write(production)
+        busy = fixture.point(production)
+        guest.order("CONFIG", "SET", "archive-keep", "1s")
+        guest.order("ARCHIVE", "PRUNE")
+        until("the guest has pruned its own first base",
+              lambda: guest.ask("INCR", "later") and "have expired" in guest.log())
+        production.restart(production.kill).close()
+    history = await_archived(production)
+    for point in (idle, busy):
+        assert f"--history {history}" in fixture.refusal("--until", point.time_ms)
+    for point in (before, idle, busy):
+        fixture.check(point.contents, "--until", point.time_ms, "--exact", "--history", history)
 
 
 @long

@@ -32,6 +32,8 @@ class FileScanner {
   // If `size_max` is given, the scanner takes it for the size of the file, and scans no later
   // frame.
   Status open(aof::LogTail& tail, aof::FileName name, uint64_t size_max = UINT64_MAX);
+  // Scans this open file instead, and closes it later.
+  Status take(int file, aof::FileName name, uint64_t size_max = UINT64_MAX);
   void close();
   const aof::FileHeader& header() const { return header_; }
   uint64_t size() const { return size_; }

@@ -1,4 +1,4 @@
-#include "archive/writer/file_scanner.h"
+#include "archive/file_scanner.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -35,7 +35,12 @@ Status FileScanner::open(aof::LogTail& tail, aof::FileName name, uint64_t size_m
   close();
   Result<int> opened = tail.open(name);
   RETURN_IF_ERROR(opened);
-  file_ = *opened;
+  return take(*opened, name, size_max);
+}
+
+Status FileScanner::take(int file, aof::FileName name, uint64_t size_max) {
+  close();
+  file_ = file;
   name_ = name;
   struct stat about {};
   char bytes[aof::FileHeader::kBytes];
