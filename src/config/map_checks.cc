@@ -24,8 +24,10 @@ std::string follow_problem(const StoreSource& store) {
     if (!store.follow_tables.empty()) return "follow-tables needs follow = true";
     return store.loads() ? "" : "load = \"none\" needs follow = true";
   }
-  if (store.kind == "http" || store.kind == "mysql")
-    return "only postgres, sqlite and stores on a unix socket can be followed: give the map a ttl";
+  if (store.kind == "http" || (store.kind == "mysql" && !store.mirrors)) {
+    return "only postgres, sqlite, stores on a unix socket and mirrors of mysql can be followed: "
+           "give the map a ttl";
+  }
   if (store.kind != "postgres" && !store.follow_tables.empty())
     return "follow-tables is only for postgres";
   if (!store.loads() && store.write != StoreWrite::kNone)

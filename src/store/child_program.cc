@@ -21,23 +21,17 @@ std::vector<std::string> setting_words(const StoreSource& source, int64_t timeou
                                        Bytes key_prefix) {
   const Bytes read_only = source.write == StoreWrite::kNone ? "yes" : "no";
   const Bytes follows = source.follows ? "yes" : "";
+  const Bytes mirrors = source.mirrors ? "yes" : "";
   const Bytes zone = source.sql_time_zone == SqlTimeZone::kDatabase ? "database" : "";
   const std::string timeout = to_text(std::max(timeout_ms, kDriverLeastMs));
-  const Bytes argv[] = {"address",       source.address,
-                        "password-file", source.password_file,
-                        "ca-file",       source.ca_file,
-                        "headers",       source.headers,
-                        "table",         source.table,
-                        "columns",       source.columns,
-                        "load",          source.load_sql,
-                        "save",          source.save_sql,
-                        "delete",        source.delete_sql,
-                        "read-only",     read_only,
-                        "key-prefix",    key_prefix,
-                        "timeout-ms",    timeout,
-                        "follow",        follows,
-                        "follow-tables", source.follow_tables,
-                        "sql-time-zone", zone};
+  const Bytes argv[] = {"address",    source.address,    "password-file", source.password_file,
+                        "ca-file",    source.ca_file,    "headers",       source.headers,
+                        "table",      source.table,      "columns",       source.columns,
+                        "load",       source.load_sql,   "save",          source.save_sql,
+                        "delete",     source.delete_sql, "read-only",     read_only,
+                        "key-prefix", key_prefix,        "timeout-ms",    timeout,
+                        "follow",     follows,           "follow-tables", source.follow_tables,
+                        "mirror",     mirrors,           "sql-time-zone", zone};
   return {std::begin(argv), std::end(argv)};
 }
 

@@ -262,6 +262,8 @@ MaybeFailure ClientSession::run_other(Bytes name, Argv arguments) {
 }
 
 MaybeFailure ClientSession::run_for_map(Bytes name, Argv arguments) {
+  if (name == "CLOCK") return arguments.empty() ? tell_clock() : wrong_arguments(name);
+  if (name == "METHOD") return arguments.empty() ? tell_method() : wrong_arguments(name);
   if (name == "SCAN") return scan(arguments);
   if (name == "CATALOG") return arguments.empty() ? tell_catalog() : wrong_arguments(name);
   if (name == "WRITERS") return arguments.empty() ? tell_writers() : wrong_arguments(name);
@@ -312,20 +314,38 @@ MaybeFailure ClientSession::take_name(Bytes command, Argv arguments) {
 
 // A cursor is "k" and the last key of the previous page, in hex.
 MaybeFailure ClientSession::scan(Argv arguments) {
+  Page page;
+  page.wants_left_out = arguments.size() > 1 && equal_ignore_case(arguments.back(), "LEFTOUT");
+  arguments = arguments.first(arguments.size() - page.wants_left_out);
   const bool has_count = arguments.size() == 3 && equal_ignore_case(arguments[1], "COUNT");
   const int64_t count = has_count ? parse_int(arguments[2]).value_or(0) : kScanCountDefault;
   if ((arguments.size() != 1 && !has_count) || count < 1) return wrong_arguments("SCAN");
   const Bytes cursor = arguments[0];
   const auto after = cursor.starts_with('k') ? from_hex(cursor.substr(1)) : std::nullopt;
   if (!after && cursor != "0") return refused("invalid cursor");
-  Page page;
   if (auto failure =
           map_->noted(map_->driver->scan(after, std::min<size_t>(count, kQueryKeysMax), page))) {
     return failure;
   }
-  reply("*2\r\n");
+  reply(numbered('*', 2 + page.wants_left_out));
   reply_bulk(page.last ? "k" + to_hex(*page.last) : "0");
   reply_array(page.keys);
+  if (page.wants_left_out) reply_array(std::array{to_text(page.left_out), page.first_left_out});
+  return {};
+}
+
+// These two work without the table. So their success must not end an outage in the log.
+MaybeFailure ClientSession::tell_clock() {
+  DatabaseClock clock;
+  if (auto failure = map_->driver->read_clock(clock)) return map_->noted(failure);
+  reply_array(std::array{clock.identity, to_text(clock.unix_ms)});
+  return {};
+}
+
+MaybeFailure ClientSession::tell_method() {
+  MirrorMethod method;
+  if (auto failure = map_->driver->find_method(method)) return map_->noted(failure);
+  reply_array(std::array{method.name(), one_line(method.reason)});
   return {};
 }
 

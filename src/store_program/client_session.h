@@ -62,6 +62,8 @@ class ClientSession {
   MaybeFailure change_timeout(Bytes text);
   MaybeFailure take_name(Bytes command, Argv arguments);
   MaybeFailure scan(Argv arguments);
+  MaybeFailure tell_clock();
+  MaybeFailure tell_method();
   MaybeFailure tell_catalog();
   MaybeFailure tell_writers();
   MaybeFailure adopt_writers(Argv arguments);

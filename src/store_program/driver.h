@@ -43,7 +43,8 @@ struct Failure {
   std::string text;
   int64_t wait_ms = 0;  // kSlowDown; 0: the store has not said how long
   Extent extent = kUsual;
-  bool is_violation = false;  // a constraint refuses the write, so another order may help
+  bool is_violation = false;    // a constraint refuses the write, so another order may help
+  bool may_be_content = false;  // it is kFailed, but the values of one row can cause such an error
 
   bool ends_session() const { return cause < kRefused; }
 };
@@ -137,6 +138,28 @@ struct Adoption {
 struct Page {
   std::vector<std::string> keys;
   std::optional<std::string> last;  // the next page begins after this row; nullopt: there is none
+
+  bool wants_left_out = false;  // The caller sets this, and gets the next two.
+  uint64_t left_out = 0;        // the rows that have no usable key
+  std::string first_left_out;   // the key columns of one of them, printable
+};
+
+struct DatabaseClock {
+  std::string identity;  // It outlasts a restart, but no promotion.
+  int64_t unix_ms = 0;
+};
+
+// How a mirror of the table can be kept right.
+struct MirrorMethod {
+  enum Kind : uint8_t {
+    kFollow,   // by the stream of changes
+    kCompare,  // the stream reports only some changes
+    kPoll,     // the stream reports nothing
+  };
+  Kind kind = kFollow;
+  std::string reason;  // a clause for operators; empty for kFollow
+
+  std::string name() const { return std::array{"follow", "compare", "poll"}[kind]; }
 };
 
 class Driver {
@@ -176,6 +199,8 @@ class Driver {
   virtual MaybeFailure scan(const std::optional<std::string>& /*after*/, size_t /*count*/, Page&) {
     return unknown_command("SCAN");
   }
+  virtual MaybeFailure read_clock(DatabaseClock&) { return unknown_command("CLOCK"); }
+  virtual MaybeFailure find_method(MirrorMethod&) { return unknown_command("METHOD"); }
 };
 
 // The settings outlive the driver. Their `timeout_ms` may change between any two calls.

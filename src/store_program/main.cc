@@ -42,7 +42,7 @@ Settings:
   --follow-tables TEXT   the tables that --load reads: 'users.id, addresses.user_id, plans'
   --read-only yes|no     refuse all writes (default: no)
   --key-prefix TEXT      for --check: what all keys begin with
-  --mirror yes|no        for --check: estimate the rows and bytes of the table (default: no)
+  --mirror yes|no        the client keeps all rows, so --follow also takes MySQL (default: no)
   --timeout-ms NUMBER    for connecting, a statement or a request (default: 10000)
   --settings-from-stdin  read a RESP array of names and values, and exit when stdin ends
   --many-maps            each client of --listen-fd sends its settings; exit when stdin ends

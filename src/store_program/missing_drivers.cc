@@ -27,6 +27,8 @@ class MissingDriver final : public Driver {
   MaybeFailure fence(Bytes, Bytes) override { return failure_; }
   MaybeFailure claim(Bytes, Bytes, Claim&) override { return failure_; }
   MaybeFailure scan(const std::optional<std::string>&, size_t, Page&) override { return failure_; }
+  MaybeFailure read_clock(DatabaseClock&) override { return failure_; }
+  MaybeFailure find_method(MirrorMethod&) override { return failure_; }
 
  private:
   const Failure failure_;

@@ -58,8 +58,7 @@ bool has_input(int socket) {
 void report_changes(const Settings& settings, int socket, const std::string& input) {
   StreamSubscriber subscriber(settings, socket, input);
   if (auto failure = subscriber.greet()) return subscriber.end(*failure);
-  const auto stream = settings.kind == DriverKind::kSqlite ? stream_sqlite : stream_postgres;
-  subscriber.end(stream(settings, subscriber));
+  subscriber.end(stream_changes(settings, subscriber));
 }
 
 // `input` has been read already.

@@ -73,7 +73,7 @@ Status set_sql_time_zone(Settings& settings, Bytes text) {
 Status set_load(Settings& settings, Bytes text) {
   settings.loads = text != "none";
   if (!settings.loads && settings.kind == DriverKind::kMysql)
-    return Error{"load = none requires follow = yes, which mysql does not support"};
+    return Error{"load = none requires a stream of changes, which mysql does not have"};
   settings.load_sql = settings.loads ? text : Bytes();
   return Ok{};
 }
@@ -101,9 +101,9 @@ constexpr Setting kSettings[] = {
     {"save", "postgres sqlite mysql", set_text<&Settings::save_sql>},
     {"delete", "postgres sqlite mysql", set_text<&Settings::delete_sql>},
     {"sql-time-zone", "mysql", set_sql_time_zone},
-    {"follow", "postgres sqlite", set_follow},
+    {"follow", "postgres sqlite mysql", set_follow},
     {"follow-tables", "postgres", set_text<&Settings::follow_tables>},
-    {"mirror", "postgres sqlite", set_mirror},
+    {"mirror", "postgres sqlite mysql", set_mirror},
     {"key-prefix", "postgres sqlite mysql http", set_text<&Settings::key_prefix>},
     {"timeout-ms", "postgres sqlite mysql http", set_timeout},
     {"read-only", "postgres sqlite mysql http", set_read_only},
@@ -122,6 +122,8 @@ Result<Settings> if_complete(const Settings& settings) {
   if (!settings.follows && !settings.loads) return Error{"load = none requires follow = yes"};
   if (!settings.follows && !settings.follow_tables.empty())
     return Error{"follow-tables requires follow = yes"};
+  if (settings.kind == DriverKind::kMysql && settings.follows && !settings.mirrors)
+    return Error{"mysql has no setting follow, except with mirror = yes"};
   if (settings.mirrors && settings.table.empty()) return Error{"mirror requires a table"};
   if (!settings.loads) return settings;
   if (settings.columns.key.empty() && settings.table.empty())

@@ -47,7 +47,7 @@ struct Settings {
   bool follows = false;   // --check also checks what a stream of changes needs
   bool loads = true;      // false: `load` is "none", so the store only reports changes
   bool is_check = false;  // the program runs with --check
-  bool mirrors = false;   // --check also estimates the size of the table
+  bool mirrors = false;   // the server keeps all rows, and can compare them again and again
 
   bool has_hashes() const { return kind != DriverKind::kHttp && columns.value.empty(); }
   bool has_all_columns() const { return has_hashes() && columns.fields.empty(); }

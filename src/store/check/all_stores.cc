@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "store/check/mirror_memory.h"
+#include "store/check/mirror_passes.h"
 #include "store/check/side_effects.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_stream.h"
@@ -239,6 +240,7 @@ StoresVerdict check_all_stores(const Options& options) {
   warn_of_side_effects(checked, verdict.warnings);
   if (options.cluster_enabled) warn_of_cascades(checked, verdict.warnings);
   estimate_mirrors(checked, options, verdict);
+  for (const CheckedMap& each : checked) judge_mirror_passes(each, verdict);
   verdict.scripts = scripts_of(checked, {report_tag::kSql});
   return verdict;
 }

@@ -18,8 +18,9 @@ namespace {
 // printable.
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
-  for (const Bytes tag : {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached,
-                          kCode, kTableSize, kWritersFlaw, kWritersSql}) {
+  for (const Bytes tag :
+       {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached, kCode, kTableSize,
+        kMirrorMethod, kMirrorPass, kWritersFlaw, kWritersSql}) {
     if (!line.starts_with(tag)) continue;
     line.remove_prefix(tag.size());
     return check.report[tag].push_back(tag == kSql || tag == kWritersSql ? std::string(line)
@@ -45,9 +46,8 @@ StoreCheck check_store(const MapDefinition& map) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, errno_error("cannot make a pipe").message};
   const Bytes key_prefix = map.store.strips_prefix ? Bytes() : prefix_of_map(map.name);
-  std::vector<std::string> words =
+  const std::vector<std::string> words =
       setting_words(map.store, map.store_tuning.timeout_ms, key_prefix);
-  if (map.store.mirrors) words.insert(words.end(), {"mirror", "yes"});
   const std::string settings = encode_request(std::vector<Bytes>(words.begin(), words.end()));
   ChildProcess child;
   const Result<Descriptor> input = start_with_settings(

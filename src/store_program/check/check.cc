@@ -69,11 +69,7 @@ int check_store(const Settings& settings, bool is_report) {
   if (failure && is_report && writes_sql(settings))
     tell_statements(report_tag::kWritersSql, writers_setup_sql(settings, found.writers_place));
   std::vector<std::string> script;
-  MaybeFailure of_stream;
-  if (settings.follows) {
-    of_stream = settings.kind == DriverKind::kSqlite ? check_sqlite_stream(settings)
-                                                     : check_postgres_stream(settings, script);
-  }
+  MaybeFailure of_stream = settings.follows ? check_stream(settings, script) : MaybeFailure();
   if (!of_stream && !script.empty())
     of_stream = misconfigured("the database is not set up for follow");
   // The stream's failure comes first if the grants may fix the other one.

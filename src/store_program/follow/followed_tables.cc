@@ -29,7 +29,7 @@ constexpr char kKeyColumnSql[] =
 
 // The OIDs of PostgreSQL's own relations are below 16384.
 constexpr char kLockedRelationsSql[] =
-    "SELECT c.oid, c.oid::regclass, relkind = 'v' FROM pg_locks JOIN pg_class c ON c.oid = relation"
+    "SELECT c.oid, c.oid::regclass, relkind FROM pg_locks JOIN pg_class c ON c.oid = relation"
     " WHERE pid = pg_backend_pid() AND c.oid >= 16384 AND relkind IN ('r', 'p', 'f', 'm', 'v')";
 
 // Counts the tables that have no page in their first file. That takes no grant.
@@ -158,7 +158,9 @@ MaybeFailure FollowedTables::find_read_tables() {
   for (int row = 0; row < connection_.rows(locked); row++) {
     const std::string name = connection_.text(locked, row, 1);
     watched_.push_back(name);
-    if (connection_.text(locked, row, 2) == "t") continue;
+    const std::string kind = connection_.text(locked, row, 2);
+    // A mirror finds the changes of materialized views and foreign tables by comparing.
+    if (kind == "v" || (settings_.mirrors && (kind == "m" || kind == "f"))) continue;
     unfollowed_[parse_uint(connection_.text(locked, row)).value_or(0)] = name;
   }
   return {};

@@ -231,7 +231,8 @@ MaybeFailure check_tables(PostgresConnection& connection, int64_t deadline_ms,
 
 MaybeFailure warn_of_self_joins(PostgresConnection& connection, int64_t deadline_ms,
                                 const Settings& settings, const FollowedRelations& relations) {
-  if (!settings.loads || settings.follow_tables.empty()) return {};
+  // A mirror with such a join is compared again and again, so it does not stay stale.
+  if (!settings.loads || settings.mirrors || settings.follow_tables.empty()) return {};
   const std::string sql =
       settings.load_sql.empty() ? "TABLE " + qualified_name(settings.table) : settings.load_sql;
   std::string plan;

@@ -232,7 +232,9 @@ class ColumnQueries {
 
 std::vector<Cells> CatalogReader::rows_of(const std::string& query,
                                           const std::vector<std::string>& texts) {
-  const Sql sql{.text = query, .parameters = std::vector(texts.size(), Column::kText)};
+  const Sql sql{.text = query,
+                .parameters = std::vector(texts.size(), Column::kText),
+                .needs_table = needs_table};
   SqlCall call{&sql};
   for (const std::string& text : texts) call.parameters.push_back(&text);
   if (!failure) failure = database.read(call);

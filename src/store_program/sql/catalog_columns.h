@@ -14,6 +14,7 @@ namespace cobnut::store_program {
 struct CatalogReader {
   Database& database;
   MaybeFailure failure;
+  bool needs_table = true;  // see Sql::needs_table
 
   std::vector<Cells> rows_of(const std::string& query, const std::vector<std::string>& texts = {});
 };

@@ -34,11 +34,21 @@ class PostgresDialect final : public SqlDialect {
   // Each parameter is an array. The subqueries hide the number of keys from the planner. For the
   // 1,000 keys of a batch, it would read a table of 100,000 rows from end to end.
   std::string is_among(const KeyColumns& key, size_t /*keys*/, Use use) const override {
-    const std::string arrays = sql_list(key.size(), ", ", [&](size_t i) {
+    const auto array = [&](size_t i) {
       const std::string cast = "::" + key.columns[i].type_sql + "[]";
       return "(SELECT " + sql_parameter(i) + cast + ")" + cast;
-    });
-    if (key.size() > 1) return "(" + names(key) + ") IN (SELECT * FROM unnest(" + arrays + "))";
+    };
+    const std::string arrays = sql_list(key.size(), ", ", array);
+    const std::string is_listed = "(" + names(key) + ") IN (SELECT * FROM unnest(" + arrays + "))";
+    // PostgreSQL pushes no join into a view that groups, but it does push a list for each column.
+    // IS TRUE makes the join a filter. Otherwise an index might get all lists again for each key.
+    if (use == Use::kLoadOfGroups) {
+      const auto is_any = [&](size_t i) {
+        return name(key.columns[i].name) + " = ANY(" + array(i) + ")";
+      };
+      return sql_list(key.size(), " AND ", is_any) + " AND (" + is_listed + ") IS TRUE";
+    }
+    if (key.size() > 1) return is_listed;
     return names(key) + " = ANY(" + (use == Use::kLoad ? "$1" : arrays) + ")";
   }
 

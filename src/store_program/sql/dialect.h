@@ -45,7 +45,7 @@ class SqlDialect {
     // A query for keys has a further text for each of these numbers of keys, in rising order.
     std::vector<size_t> key_lists;
   };
-  enum class Use : uint8_t { kLoad, kBatch };
+  enum class Use : uint8_t { kLoad, kLoadOfGroups, kBatch };
 
   explicit SqlDialect(Traits given) : traits(std::move(given)) {}
   virtual ~SqlDialect() = default;

@@ -37,6 +37,10 @@ constexpr char kLimitWaitsSql[] =
     " least(nullif($3::integer, 0), $1::integer -"
     " (1000 * date_part('epoch', clock_timestamp() - now()))::integer))::text, true)";
 constexpr char kLimitTableWaitSql[] = "SELECT set_config('lock_timeout', $1, true)";
+// The planner ignores an outer LIMIT inside a view that groups, so it would sort all rows for each
+// page. A sort that it cannot avoid then looks so costly that it would compile the query.
+constexpr char kAvoidSortingSql[] =
+    "SELECT set_config('enable_sort', 'off', true), set_config('jit', 'off', true)";
 // A description does not show these.
 constexpr char kGeneratedSql[] =
     "SELECT array_agg(attnum ORDER BY attnum) FROM pg_attribute"
@@ -187,7 +191,9 @@ class Postgres final : public Database {
   MaybeFailure read(SqlCall& call) override {
     if (time_left_ms() <= 0) return out_of_time();
     if (auto failure = check_slots(settings_, connection_, give_up_ms())) return failure;
-    begin_read();
+    send_set_up(Access::kRead);
+    if (call.sql->needs_table) send_opening();
+    if (call.sql->avoids_sorting) connection_.send(kAvoidSortingSql);
     const size_t reply = connection_.send(call);
     connection_.send_commit();
     const MaybeFailure failure = finish();

@@ -345,7 +345,10 @@ Failure PostgresConnection::note_error(const PGresult* reply) {
   return {.cause = ends_session ? Failure::kUnavailable : cause_of_sqlstate(sqlstate_),
           .text = sqlstate && message ? message + (" (SQLSTATE " + sqlstate_ + ")")
                                       : PQresultErrorMessage(reply),
-          .is_violation = !ends_session && sqlstate_.starts_with("23")};
+          .is_violation = !ends_session && sqlstate_.starts_with("23"),
+          // A subquery has several rows, a value is too large or too deep, or PL/pgSQL raises.
+          .may_be_content =
+              sqlstate_ == "21000" || sqlstate_.starts_with("54") || sqlstate_.starts_with("P0")};
 }
 
 MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {

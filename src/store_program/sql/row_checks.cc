@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "store_program/mirror/table_sample.h"
 #include "store_program/serving.h"
-#include "store_program/sql/table_sample.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -91,8 +91,7 @@ bool is_unique_by(const KeyColumns& key, std::span<const Cells> indexes) {
 
 MaybeFailure check_rows(const Settings& settings, const SqlTable& table, Database& database) {
   MaybeFailure failure = check_keys_and_expiries(settings, table, database);
-  if (!failure && settings.mirrors && database.is_open())
-    report_table_size(settings, table, database);
+  if (!failure && settings.mirrors && database.is_open()) report_mirror(settings, table, database);
   return failure;
 }
 

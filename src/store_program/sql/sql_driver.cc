@@ -3,13 +3,15 @@
 #include <algorithm>
 #include <map>
 
-#include "base/numbers.h"
+#include "store_program/mirror/database_clock.h"
+#include "store_program/mirror/method.h"
 #include "store_program/sql/catalog_queries.h"
 #include "store_program/sql/database.h"
 #include "store_program/sql/dialect.h"
 #include "store_program/sql/row_checks.h"
 #include "store_program/sql/session_pool.h"
 #include "store_program/sql/sql_transaction.h"
+#include "store_program/sql/table_reads.h"
 #include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
@@ -17,10 +19,6 @@ namespace {
 
 constexpr size_t kSchemaChangesMax = 20;  // during one request
 constexpr int kTableWaitMs = 100;         // a longer wait would stall the writes of other maps
-
-bool may_lie_in_row(const Failure& failure) {
-  return failure.cause == Failure::kRefused || failure.cause == Failure::kFailed;
-}
 
 class SqlDriver;
 
@@ -57,14 +55,7 @@ class SqlDriver final : public Driver {
   }
 
   MaybeFailure load(Rows& rows) override {
-    return in_session(Access::kRead, [&] {
-      std::vector<const std::string*> keys;
-      for (auto& [key, row] : rows) {
-        row.reset();
-        if (table_.key.fits(key)) keys.push_back(&key);
-      }
-      return load_part(keys, rows);
-    });
+    return in_session(Access::kRead, [&] { return reads().load(rows); });
   }
 
   MaybeFailure write(Transaction& transaction) override {
@@ -146,30 +137,18 @@ class SqlDriver final : public Driver {
 
   MaybeFailure scan(const std::optional<std::string>& after, size_t count, Page& page) override {
     if (settings_.table.empty()) return Driver::scan(after, count, page);
-    const std::string limit = to_text(count);
-    SqlCall call{};
-    const auto read = [&](SqlTable::Statement first, SqlTable::Statement next) -> MaybeFailure {
-      const auto position = after ? table_.key.parse_position(*after) : std::vector<std::string>();
-      if (!position) return refused("invalid cursor");
-      call = {&table_.statements[after ? next : first], {&limit}};
-      for (const std::string& part : *position) call.parameters.push_back(&part);
-      return database_->read(call);
-    };
-    MaybeFailure failure = in_session(Access::kRead, [&] {
-      // One row that cannot be read must not hide the other keys of its page.
-      MaybeFailure first = read(SqlTable::kFirstPage, SqlTable::kNextPage);
-      return first && may_lie_in_row(*first) ? read(SqlTable::kFirstKeys, SqlTable::kNextKeys)
-                                             : first;
-    });
-    if (failure) return failure;
-    if (call.rows.size() == count) page.last = table_.key.position_of(call.rows.back());
-    table_.key.join(call.rows);
-    for (const Cells& cells : call.rows) {
-      if (cells[0] && table_.key.fits(*cells[0]) && !has_passed(expiry_of(cells[1]))) {
-        page.keys.push_back(*cells[0]);
-      }
-    }
-    return {};
+    return in_session(Access::kRead, [&] { return reads().scan(after, count, page); });
+  }
+
+  MaybeFailure read_clock(DatabaseClock& clock) override {
+    return in_session(Access::kRead, [&] { return query_clock(settings_, *database_, clock); });
+  }
+
+  MaybeFailure find_method(MirrorMethod& method) override {
+    if (settings_.table.empty()) return Driver::find_method(method);
+    const auto query = [&] { return query_method(settings_, table_, *database_, method); };
+    // The answer for MySQL needs no session.
+    return settings_.kind == DriverKind::kMysql ? query() : in_session(Access::kRead, query);
   }
 
  private:
@@ -407,6 +386,7 @@ class SqlDriver final : public Driver {
     Result<SqlTable> table = lay_out_table(settings_, columns);
     if (!table) return misconfigured(table.error());
     table_ = std::move(*table);
+    if (auto failure = adapt_to_view(settings_, *database_, table_)) return failure;
     for (const SqlTable::Statement each :
          {SqlTable::kLoad, SqlTable::kSave, SqlTable::kUpdate, SqlTable::kDelete}) {
       const Sql& sql = table_.statements[each];
@@ -436,47 +416,8 @@ class SqlDriver final : public Driver {
 
   // ---- Loads
 
-  MaybeFailure load_nothing() {
-    SqlCall call{&table_.statements[SqlTable::kLoad], Parameters(table_.key.size())};
-    const MaybeFailure failure = database_->read(call);
-    return failure && !database_->is_outdated() ? as_store_wide(*failure) : failure;
-  }
-
-  // Halves a query that fails, until it has the keys of the bad rows.
-  MaybeFailure load_part(std::span<const std::string* const> keys, Rows& rows) {
-    SqlCall call{&table_.statements[SqlTable::kLoad]};
-    ParameterTexts parts;
-    for (const std::string* key : keys) table_.key.bind(*key, call.parameters, parts);
-    MaybeFailure failure = database_->read(call);
-    if (!failure) {
-      table_.key.join(call.rows);
-      for (Cells& cells : call.rows) add_row(cells, rows);
-    } else if (may_lie_in_row(*failure) && keys.size() > 1) {
-      failure = load_part(keys.first(keys.size() / 2), rows);
-      if (!failure) failure = load_part(keys.subspan(keys.size() / 2), rows);
-    } else if (may_lie_in_row(*failure) && keys.size() == 1 && rows.size() > 1) {
-      rows[*keys[0]] = Row{.failure = std::exchange(failure, std::nullopt)};
-    }
-    return failure;
-  }
-
-  void add_row(Cells& cells, Rows& rows) const {
-    const auto asked = cells[0] ? rows.find(*cells[0]) : rows.end();
-    Row row{.expires_ms = expiry_of(cells[1])};
-    if (asked == rows.end() || has_passed(row.expires_ms)) return;
-    if (settings_.has_hashes()) {
-      if (table_.values.empty() && table_.key.fits(asked->first))
-        row.fields = table_.key.fields_of(asked->first);
-      for (size_t i = 0; i < table_.values.size(); i++) {
-        if (cells[2 + i]) row.fields[table_.values[i].name] = std::move(*cells[2 + i]);
-      }
-    } else if (cells[2]) {
-      row.value = std::move(*cells[2]);
-    } else {
-      return;
-    }
-    asked->second = std::move(row);
-  }
+  TableReads reads() { return {settings_, table_, *database_}; }
+  MaybeFailure load_nothing() { return reads().load_nothing(); }
 
   const Settings& settings_;
   const std::unique_ptr<Database> database_;

@@ -380,6 +380,10 @@ class Sqlite final : public Database {
       case SQLITE_PROTOCOL:
       case SQLITE_PERM:
         return unavailable(text);
+      case SQLITE_ERROR:  // such as malformed JSON, or an integer that overflows
+      case SQLITE_MISMATCH:
+      case SQLITE_TOOBIG:
+        return {.cause = Failure::kFailed, .text = text, .may_be_content = true};
       default:
         return {Failure::kFailed, text};
     }

@@ -51,6 +51,12 @@ struct Clauses {
            for_key(", ", [&](const Column& column, Bytes) { return dialect.key_part(column); });
   }
 
+  std::string select_row() const {
+    std::string select = select_key() + ", " + expiry_in_ms();
+    for (const Column& column : table.values) select += ", " + dialect.value(column);
+    return select;
+  }
+
   // A key must not change the row of another spelling.
   std::string has_same_bytes() const {
     return for_key(" AND ", [&](const Column& column, const std::string& parameter) {
@@ -69,7 +75,7 @@ struct Clauses {
     const auto text = [&](size_t keys) {
       return select + from() + " WHERE " + dialect.is_among(table.key, keys, use) + end;
     };
-    Sql sql{use == SqlDialect::Use::kLoad ? "load" : "save", text(1), table.key.types(), true};
+    Sql sql{use == SqlDialect::Use::kBatch ? "save" : "load", text(1), table.key.types(), true};
     for (const size_t keys : dialect.traits.key_lists) sql.texts_by_keys[keys] = text(keys);
     return sql;
   }
@@ -91,8 +97,7 @@ void add_load(const Settings& settings, SqlTable& table) {
   const bool has_utc = !settings.load_sql.empty() && settings.own_sql_has_utc;
   const SqlTable loaded = has_utc ? without_instants(table) : table;
   const Clauses sql{settings, loaded};
-  std::string select = sql.select_key() + ", " + sql.expiry_in_ms();
-  for (const Column& column : loaded.values) select += ", " + sql.dialect.value(column);
+  const std::string select = sql.select_row();
   table.statements[SqlTable::kLoad] =
       settings.load_sql.empty()
           ? sql.query_for_keys(SqlDialect::Use::kLoad, select)
@@ -119,6 +124,10 @@ void add_pages(const Settings& settings, SqlTable& table) {
     table.statements[next] = {"scan", page + " AND " + sql.dialect.is_after(table.key) + order,
                               count_and_key};
   };
+  const std::string unordered =
+      sql.from() + " WHERE NOT (" + sql.for_key(" AND ", is_ordered) + ")";
+  table.statements[SqlTable::kUnordered] = {
+      "scan", sql.select_key() + ", (SELECT count(*)" + unordered + ")" + unordered + " LIMIT 1"};
   std::string from = sql.from() + " WHERE " + sql.for_key(" AND ", is_ordered);
   add(SqlTable::kFirstKeys, SqlTable::kNextKeys, sql.select_key() + ", NULL" + from);
   if (!settings.has_hashes())
@@ -251,6 +260,18 @@ Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Colum
   add_save(settings, table);
   add_delete(settings, table);
   return table;
+}
+
+// A join that must not sort may fall back to reading a whole table for each row.
+void adapt_to_grouping(const Settings& settings, bool has_one_source, SqlTable& table) {
+  for (const SqlTable::Statement page :
+       {SqlTable::kFirstPage, SqlTable::kNextPage, SqlTable::kFirstKeys, SqlTable::kNextKeys})
+    table.statements[page].avoids_sorting = has_one_source;
+  if (table.key.size() == 1) return;
+  const Clauses sql{settings, table};
+  table.statements[SqlTable::kLoad] =
+      sql.query_for_keys(SqlDialect::Use::kLoadOfGroups, sql.select_row());
+  table.loads_combinations = true;
 }
 
 std::string table_name(const Settings& settings) {

@@ -24,6 +24,8 @@ struct Sql {
   bool takes_keys = false;  // its parameters are one key, and a call may bring any number of keys
   bool is_own = false;      // the user has written it
   std::map<size_t, std::string> texts_by_keys;  // see SqlDialect::Traits::key_lists
+  bool needs_table = true;  // false: a read waits for no lock of the table, and skips Q1, Q2 and Q5
+  bool avoids_sorting = false;  // PostgreSQL must take the order from an index if it can
 };
 
 // What a write does to a row. It has a cell for each of the table's values, and then the expiry.
@@ -49,6 +51,7 @@ struct SqlTable {
     kNextPage,   // count, key -> the same
     kFirstKeys,  // count -> key, NULL. It reads no other column
     kNextKeys,   // count, key -> the same
+    kUnordered,  // -> key, count. It counts the rows that no page has, and gives one of them
     kSave,       // key, values..., expiry if there is such a column
     kUpdate,     // the same, if kSave can only insert. It is only checked
     kDelete,     // key
@@ -64,6 +67,7 @@ struct SqlTable {
   std::vector<Column> values;  // if there are none, a hash shows the columns of its key
   std::optional<Column> expiry;
   std::array<Sql, kStatements> statements;
+  bool loads_combinations = false;  // kLoad looks up each combination of the parts of its keys
 };
 
 // A query whose result has the columns that the settings choose from.
@@ -72,6 +76,8 @@ Status check_named_columns(const Settings& settings, const std::vector<Column>& 
 Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Column>& columns);
 
 // The rest needs the setting `table`.
+// Adapts the loads and pages to a view of PostgreSQL that groups its rows.
+void adapt_to_grouping(const Settings& settings, bool has_one_source, SqlTable& table);
 std::string table_name(const Settings& settings);
 std::string named_columns_sql(const Settings& settings);  // needs no grant for other columns
 // Its parameters are the key and the given cells, for each row.

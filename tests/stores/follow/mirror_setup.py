@@ -68,7 +68,7 @@ def test_mirror_estimate(fixture: FollowFixture) -> None:
         assert "will fail" not in check("table parts max-size 10mb tier yes", "--maxmemory", "16mb",
                                         "--tier-dir", fixture.folder, "--tier-size", "2gb")
     assert "about 0 rows" in check("table people")
-    assert "is not estimated" in check("table seen columns id,* follow-tables parts.id")
+    assert "about 20000 rows" in check("table seen columns id,* follow-tables parts.id")
     assert "rows need" not in check("table parts mirror no")
 
     database = fixture.database("sqlite")

@@ -15,9 +15,9 @@ from tests.harness.postgres import Postgres
 from tests.harness.runner import tests_in
 
 from . import (catalogs, changes, column_lists, follow_ddl, follow_races, follow_sharing, follow_sqlite, follow_tables,
-               keys, many_maps, mysql_logic, mysql_sessions, names, postgres_logic, real_postgres, real_sqlite,
-               second_session, skipped_rows, tables, transactions, with_header, with_http, with_mysql, with_postgres,
-               with_sqlite)
+               keys, many_maps, mirror_methods, mirror_postgres, mirror_rows, mysql_logic, mysql_sessions, names,
+               postgres_logic, real_postgres, real_sqlite, second_session, skipped_rows, tables, transactions,
+               with_header, with_http, with_mysql, with_postgres, with_sqlite)
 from .fixture import MysqlFixture, PostgresFixture, ProgramFixture, SqliteFixture
 from .streams import StreamFixture
 
@@ -30,11 +30,15 @@ GROUPS = {"postgres": tests_in(with_postgres, real_postgres, tables, changes, na
           "follow": tests_in(follow_races, follow_tables, follow_ddl, follow_sharing),
           "http": tests_in(with_http), "header": tests_in(with_header)}
 for kind in ("postgres", "sqlite", "mysql"):
-    GROUPS[kind] |= tests_in(many_maps, transactions)
+    GROUPS[kind] |= tests_in(many_maps, transactions, mirror_rows)
 for kind in ("postgres", "mysql"):
     GROUPS[kind] |= {"table_lock": many_maps.table_lock, "joined_names": many_maps.joined_names,
                      "condition_waits": transactions.condition_waits, "revoked_grant": many_maps.revoked_grant}
 GROUPS["postgres"] |= {"pooled_names": many_maps.pooled_names, "round_trips": transactions.round_trips}
+GROUPS["postgres"] |= tests_in(mirror_postgres)
+GROUPS["follow"] |= tests_in(mirror_methods)
+GROUPS["sqlite"] |= {"mirror_method": mirror_methods.sqlite_method}
+GROUPS["mysql"] |= {"mirror_method": mirror_methods.mysql_method}
 SCENARIOS = {f"{group}_{name}": variant(test, group) for group, tests in GROUPS.items() for name, test in tests.items()}
 
 

@@ -66,7 +66,8 @@ Failure::Cause cause_of_mysql_error(const MysqlError& error) {
 Failure MysqlError::failure() const {
   return {.cause = cause_of_mysql_error(*this),
           .text = message + " (error " + to_text(number) + ")",
-          .is_violation = sqlstate.starts_with("23")};
+          .is_violation = sqlstate.starts_with("23"),
+          .may_be_content = sqlstate == "21000" || sqlstate.starts_with("45")};
 }
 
 Failure MysqlError::failure_of_login() const {

@@ -112,6 +112,7 @@ class Mysql final : public Database {
 
   MaybeFailure read(SqlCall& call) override {
     if (auto failure = check_session(false)) return failure;
+    if (!call.sql->needs_table) return run(call);
     if (auto failure = session_.table_wait_ms > 0 ? check_columns() : MaybeFailure())
       return failure;
     const MaybeFailure failure = run(call);
