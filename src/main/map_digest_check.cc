@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "executor/publish_record.h"
+#include "server_state/mirror.h"
 #include "settings/requests.h"
 
 namespace cobnut {
@@ -21,7 +22,14 @@ void MapDigestCheck::tick() {
   if (digest == server_.replica_set_records.get(Maps::kDigestRecord)) {
     has_warned_ = false;
   } else if (!replication.is_replica.load()) {
-    publish_record(server_, Maps::kDigestRecord, digest);
+    // Other maps may have dropped the rows of a mirror, so its age must not outlive them (F17).
+    const ReplicaSetRecords::All ages = server_.replica_set_records.all(Mirror::kRecordPrefix);
+    bool are_gone = true;
+    for (const auto& [name, age] : ages) {
+      publish_record(server_, name, {});
+      are_gone &= server_.replica_set_records.get(name) != age;
+    }
+    if (are_gone) publish_record(server_, Maps::kDigestRecord, digest);
   } else if (!has_warned_ && replication.replication->stats().link == LinkState::kConnected &&
              !shares_maps(server_)) {
     has_warned_ = true;

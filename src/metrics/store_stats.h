@@ -27,12 +27,24 @@ enum class MirrorState : uint8_t {
 constexpr std::array<std::string_view, 6> kMirrorStateNames = {"standby", "waiting", "filling",
                                                                "whole",   "full",    "failing"};
 
+// How a mirror learns of changes: from a stream, from a stream and repeated passes, or from passes.
+enum class MirrorMethod : uint8_t { kUnknown, kFollow, kCompare, kPoll };
+constexpr std::array<std::string_view, 4> kMirrorMethodNames = {"", "follow", "compare", "poll"};
+
 struct MirrorStats {
   MirrorState state = MirrorState::kWaiting;
   // The progress since the last reset. It first compares the keys in memory, then scans the table.
   uint64_t compared_keys = 0, scanned_rows = 0;
   uint64_t pending_keys = 0;  // they wait for their load
   std::string cause;          // why it is waiting, full or failing
+  bool serves = false;        // It answers queries.
+  std::optional<uint64_t> age_ms;
+  MirrorMethod method = MirrorMethod::kUnknown;
+  std::string method_cause;
+  uint64_t pass_ms = 0;
+  uint64_t holding_ms = 0;  // The passes need this max-stale. It is 0 if the present one suffices.
+  uint64_t left_out = 0;
+  std::string left_out_row;
 };
 
 struct StoreStats {

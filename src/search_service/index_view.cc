@@ -87,7 +87,7 @@ IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_
   const search::StageTimer timer(task.profiler, search::stages::kWaiting);
   const std::vector<StorePointer> stores = covered_stores(task.server, index_->definition());
   for (const StorePointer& store : stores)
-    writes_through_ |= store->source.write == StoreWrite::kThrough;
+    writes_through_ |= store->source.write == StoreWrite::kThrough && store->mirror == nullptr;
   writes_through_ &= task.may_yield() && !task.server.replication.is_replica.load();
   constexpr int kAttemptsMax = 3;
   int attempts = 0;
@@ -352,7 +352,7 @@ void IndexView::evict_damaged(Keyspace& keyspace, const Key& key) {
 // O10: a row waits until the store has the write that it shows.
 void IndexView::take_ticket(Shard& shard, const Key& key) {
   const Store* const store = task_.server.stores.of_key(0, key.bytes);
-  if (store == nullptr || store->source.write != StoreWrite::kThrough ||
+  if (store == nullptr || store->source.write != StoreWrite::kThrough || store->mirror != nullptr ||
       shard.outbox.unsent(key.bytes) == nullptr)
     return;
   request_wait_.tickets.push_back(shard.outbox.ticket(key));

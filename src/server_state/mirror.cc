@@ -2,18 +2,29 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "server_state/server.h"
 
 namespace cobnut {
 
 Mirror::Mirror(Server& server, const Store& store)
-    : server_(server), store_(store), parts_(server.shards.size()) {}
+    : server_(server),
+      store_(store),
+      record_name_(std::string(kRecordPrefix) + store.name),
+      parts_(server.shards.size()) {}
 
 Mirror::Part& Mirror::part_of(size_t shard) {
   DEBUG_ASSERT(server_.shards[shard]->lock.held());
   Part& part = parts_[shard];
-  if (const uint64_t current = resets(); part.resets != current)
-    part = {.resets = current, .expects_removals = part.expects_removals};
+  const uint64_t current = resets();
+  if (part.resets == current) return part;
+  const uint64_t current_starts = starts();
+  if (part.starts != current_starts) part.marks = {};
+  for (auto& [name, mark] : part.marks) mark.knowledge = Knowledge::kUnknown;
+  part = {.resets = current,
+          .starts = current_starts,
+          .marks = std::move(part.marks),
+          .expects_removals = part.expects_removals};
   return part;
 }
 
@@ -35,8 +46,8 @@ Mirror::Knowledge Mirror::knowledge_of(const Key& key, bool is_present) const {
   const auto marked = part.marks.empty() ? part.marks.end() : part.marks.find(key.bytes);
   if (marked != part.marks.end())
     return is_present ? marked->second.knowledge : Knowledge::kUnknown;
-  const bool is_known =
-      is_present ? part.is_compared || part.compared_early.contains(key.position) : is_scanned();
+  const bool is_known = is_present ? part.is_compared || part.compared_early.contains(key.position)
+                                   : is_scanned() && !left_out.is_refused(key.bytes);
   return is_known ? Knowledge::kKnown : Knowledge::kUnknown;
 }
 
@@ -46,9 +57,15 @@ bool Mirror::keeps(const Key& key) const {
           server_.cluster.slots.state(slot_of(key.position)) == SlotState::kServed);
 }
 
-// A key that waits in the queue needs no second place, since its load has not begun.
 bool Mirror::mark(const Key& key, Knowledge knowledge) {
-  if (!has_stream() || !keeps(key)) return false;
+  return has_stream() && add_mark(key, knowledge);
+}
+
+bool Mirror::distrust(const Key& key) { return add_mark(key, Knowledge::kUnknown); }
+
+// A key that waits in the queue needs no second place, since its load has not begun.
+bool Mirror::add_mark(const Key& key, Knowledge knowledge) {
+  if (!keeps(key)) return false;
   if (find_mark(key) == nullptr && queue_bytes_.load() > kQueueBytesMax) {
     note_gap();
     return false;
@@ -64,44 +81,62 @@ bool Mirror::mark(const Key& key, Knowledge knowledge) {
 }
 
 void Mirror::note_lost(const Key& key) {
-  if (!mark(key, Knowledge::kUnknown)) return;
+  if (!keeps(key)) return;
+  if (!mark(key, Knowledge::kUnknown)) return note_gap();
+  find_mark(key)->is_misleading = true;
   const MutexLock lock(mutex_);
-  needed_ = marked();
+  needed_ = last_lost_ = marked();
   losses_++;
 }
 
 void Mirror::note_loaded(const Key& key) {
   Part& part = part_of(key);
   part.marks.erase(std::string(key.bytes));
+  left_out.erase(key.bytes);
   if (part.is_compared) return;
   if (part.compared_early.size() > kComparedEarlyMax / parts_.size()) part.compared_early.clear();
   part.compared_early.insert(key.position);
 }
 
-// A key expires only with its row.
+// A key expires only with its row. A replica and a start repeat what a master has done.
 void Mirror::on_mutation(const Mutation& mutation) {
   if (mutation.kind != Mutation::Kind::kRemoved || mutation.event == Event::kExpired ||
       mutation.db != 0 || !mutation.key.bytes.starts_with(prefix_of_map(store_.name)))
     return;
-  if (has_stream() && !part_of(mutation.key).expects_removals) note_lost(mutation.key);
+  if (server_.replication.is_replica.load() || !(has_stream() || server_.lifecycle.has_data()))
+    return;
+  if (!part_of(mutation.key).expects_removals) note_lost(mutation.key);
 }
 
 void Mirror::on_flush(int db) {
-  if (db == 0) reset();
+  if (db == 0) note_flush();
 }
 
 void Mirror::on_swap(int db_a, int db_b) {
-  if (db_a == 0 || db_b == 0) reset();
+  if (db_a == 0 || db_b == 0) note_flush();
+}
+
+// Whoever repeats the flush removes the record too, so that needs no record of its own.
+void Mirror::note_flush() {
+  note_gap();
+  start_over();
+  if (!server_.replica_set_records.get(record_name_).empty())
+    server_.replica_set_records.set(nullptr, record_name_, {});
 }
 
 // ---- the whole map
 
-// The gap comes first, so that no absent key counts as known once its mark has gone.
 void Mirror::reset() {
-  note_gap();
   const MutexLock lock(mutex_);
   resets_++;
-  gaps_++;  // A scan may have begun in between.
+}
+
+// A part that sees the new `resets_` must also see the new `starts_`.
+void Mirror::start_over() {
+  const MutexLock lock(mutex_);
+  if (settled() < last_lost_) add_gap();
+  starts_++;
+  resets_++;
   queue_.clear();
   queue_bytes_.store(0);
   settled_.store(marked());
@@ -109,21 +144,43 @@ void Mirror::reset() {
 
 void Mirror::note_gap() {
   const MutexLock lock(mutex_);
+  add_gap();
+}
+
+void Mirror::add_gap() {
   gaps_++;
   losses_++;
+  age_.forget();
+  if (server_.lifecycle.has_data()) gap_role_epoch_.store(server_.replication.role_epoch.load());
 }
 
 bool Mirror::is_whole() const {
   const MutexLock lock(mutex_);
+  return is_whole_now();
+}
+
+bool Mirror::is_whole_now() const {
   return is_scanned() && trouble_.load() == MirrorState::kWhole && settled() >= needed_;
 }
 
 MirrorStats Mirror::stats() const {
   if (server_.replication.is_replica.load()) return {.state = MirrorState::kStandby};
-  MirrorStats stats{.state = is_whole() ? MirrorState::kWhole : MirrorState::kFilling,
-                    .compared_keys = compared_keys.load(),
-                    .scanned_rows = scanned_rows.load()};
+  MirrorStats stats{.compared_keys = compared_keys.load(),
+                    .scanned_rows = scanned_rows.load(),
+                    .serves = serves_queries(),
+                    .left_out = left_out.count(),
+                    .left_out_row = left_out.example()};
+  if (const std::optional<int64_t> time_ms = as_of_ms(server_.replication.role_epoch.load()))
+    stats.age_ms = std::max<int64_t>(monotonic_clock_ms() - *time_ms, 0);
   const MutexLock lock(mutex_);
+  stats.state = stats.serves && is_whole_now() ? MirrorState::kWhole : MirrorState::kFilling;
+  stats.method = age_.method;
+  stats.method_cause = method_cause_;
+  stats.pass_ms = static_cast<uint64_t>(age_.pass_ms);
+  const bool repeats = age_.method > MirrorMethod::kFollow;
+  const int64_t holding_ms = age_.pass_ms * (repeats ? MirrorAge::kPassesPerBound : 1);
+  if (holding_ms > store_.freshness.max_stale_ms.load())
+    stats.holding_ms = static_cast<uint64_t>(holding_ms);
   stats.pending_keys = queue_.size();
   if (!has_stream()) {
     stats.state = MirrorState::kWaiting;
@@ -133,6 +190,43 @@ MirrorStats Mirror::stats() const {
     stats.cause = cause_;
   }
   return stats;
+}
+
+// ---- its age
+
+bool Mirror::serves_queries() const {
+  const std::optional<int64_t> time_ms = as_of_ms(server_.replication.role_epoch.load());
+  return time_ms && monotonic_clock_ms() < *time_ms + store_.freshness.max_stale_ms.load();
+}
+
+std::optional<int64_t> Mirror::as_of_ms(uint64_t role_epoch) const {
+  const MutexLock lock(mutex_);
+  return settled() < last_lost_ ? std::nullopt : age_.as_of_ms(role_epoch);
+}
+
+MirrorAge Mirror::age() const {
+  const MutexLock lock(mutex_);
+  return age_;
+}
+
+bool Mirror::needs_passes() const {
+  return age().needs_passes(store_.freshness.max_stale_ms.load());
+}
+
+void Mirror::note_followed(uint64_t role_epoch, int64_t as_of_ms) {
+  const MutexLock lock(mutex_);
+  if (is_whole_now() && !age_.needs_passes(store_.freshness.max_stale_ms.load()))
+    age_.advance(role_epoch, as_of_ms);
+}
+
+void Mirror::promise(int64_t as_of_ms) {
+  const MutexLock lock(mutex_);
+  age_.promise(as_of_ms);
+}
+
+void Mirror::inherit(uint64_t role_epoch, int64_t as_of_ms) {
+  const MutexLock lock(mutex_);
+  if (may_inherit(role_epoch)) age_.advance(role_epoch, as_of_ms);
 }
 
 // ---- for the loader
@@ -154,8 +248,10 @@ void Mirror::settle_up_to(uint64_t last) {
 
 bool Mirror::begin_load(const Key& key) {
   Mark* const its = find_mark(key);
-  if (its != nullptr) *its = {.knowledge = its->knowledge, .is_loading = true};
-  return its != nullptr;
+  if (its == nullptr) return false;
+  its->is_queued = false;
+  its->is_loading = true;
+  return true;
 }
 
 bool Mirror::awaits_load(const Key& key) {
@@ -171,6 +267,15 @@ void Mirror::end_load(const Key& key) {
   found->second = {.knowledge = Knowledge::kReported, .is_queued = true};
 }
 
+Mirror::Failure Mirror::fail_load(const Key& key) {
+  Mark* const its = find_mark(key);
+  if (its == nullptr) return Failure::kFirst;
+  its->knowledge = Knowledge::kUnknown;
+  const bool has_failed = std::exchange(its->has_failed, true);
+  if (std::exchange(its->is_misleading, false)) return Failure::kOfMisleadingKey;
+  return has_failed ? Failure::kRepeated : Failure::kFirst;
+}
+
 void Mirror::note_compared(size_t shard, uint64_t resets) {
   Part& part = part_of(shard);
   if (part.resets != resets) return;
@@ -178,17 +283,36 @@ void Mirror::note_compared(size_t shard, uint64_t resets) {
   part.compared_early = decltype(part.compared_early)();
 }
 
-void Mirror::note_scanned(uint64_t gaps) {
+// A repeated pass leaves a whole map whole.
+void Mirror::note_scanned(uint64_t resets, uint64_t gaps) {
   const MutexLock lock(mutex_);
-  needed_ = marked();
+  if (!is_scanned()) needed_ = marked();
   scanned_gaps_.store(gaps);
+  scanned_resets_.store(resets);
+}
+
+void Mirror::set_method(MirrorMethod method, std::string cause) {
+  const MutexLock lock(mutex_);
+  age_.method = method;
+  method_cause_ = std::move(cause);
+}
+
+void Mirror::set_pass_ms(int64_t pass_ms) {
+  const MutexLock lock(mutex_);
+  age_.pass_ms = pass_ms;
+}
+
+void Mirror::note_pass(uint64_t role_epoch, int64_t began_ms, uint64_t gaps) {
+  const MutexLock lock(mutex_);
+  if (gaps != gaps_.load()) return;
+  age_.pass_began_ms = began_ms;
+  age_.advance(role_epoch, began_ms);
 }
 
 void Mirror::set_trouble(MirrorState state, std::string cause) {
   const MutexLock lock(mutex_);
   trouble_.store(state);
   cause_ = std::move(cause);
-  if (state != MirrorState::kWhole) losses_++;
 }
 
 }  // namespace cobnut

@@ -40,7 +40,8 @@ struct Fetch : Signal {
 
   // -- The thread that reads from the store writes these fields before it fires the signal.
   StoreRow row;
-  std::string error;  // why the fetch failed, or empty if `row` is valid
+  std::string error;        // why the fetch failed, or empty if `row` is valid
+  bool is_refused = false;  // The error is about the content of this row.
   int64_t answered_ms = 0;
   // Until this time, requests that began after the answer may still use it.
   int64_t fresh_until_ms = 0;

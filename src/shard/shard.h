@@ -4,8 +4,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -107,8 +108,8 @@ struct alignas(64) Shard {
   RowOrigins origins;
   std::unique_ptr<PopNeeds> pop_needs;  // nullptr until a plain pop needs it
   // Keys that are dropped from memory when the request that wrote them ends
-  // (executor/stores/own_writes.h).
-  std::set<std::string> written_rows;
+  // (executor/stores/own_writes.h). In a mirror they get these earlier rows back.
+  std::map<std::string, std::optional<StoreRow>> written_rows;
   MapReassigner reassigner{keyspace};
   Repacker repacker{keyspace};
   HashRepacker hash_repacker{keyspace};

@@ -21,6 +21,7 @@ namespace cobnut::store {
 struct LoadResult {
   StoreRow row;
   MaybeStoreFailure failed;
+  bool is_of_key = true;  // Otherwise the whole query has failed.
 };
 
 class RedisStore {

@@ -379,7 +379,7 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
   if (entry.answer == Answer::kStored && map.store.source.follows) {
     report_row(map.store, shard, key);  // In a followed map, the key leaves with its entry (F6).
   } else if (entry.answer != Answer::kStored || entry.lacks_defaults) {
-    map.context.forget(shard, key, effects);
+    map.context.forget_write(shard, key, effects);
   }
   if (!finish_outbox_entry(server_, key, effects)) return;
   // No scan finds these steps, because their orders are old.

@@ -8,7 +8,7 @@
 #include "base/worker.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
-#include "executor/stores/loaded_rows.h"
+#include "executor/stores/mirrored_rows.h"
 #include "server_state/server.h"
 #include "store/store_health.h"
 #include "store/store_link.h"
@@ -58,6 +58,10 @@ struct StoreContext {
   void forget(Shard& shard, const Key& key, Effects* effects) {
     if (!store.source.follows) return remove_key(server, 0, key, effects, Notifies::kNo);
     drop_row(shard, key);
+  }
+  // Like forget(), when no unsent change stands for the key any more. A mirror keeps it (F16).
+  void forget_write(Shard& shard, const Key& key, Effects* effects) {
+    if (!disown_write(store, shard, key)) forget(shard, key, effects);
   }
 };
 

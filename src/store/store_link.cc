@@ -87,7 +87,21 @@ MaybeStoreFailure StoreLink::ping() {
   return failed;
 }
 
+// PEXPIRETIME also distinguishes a row whose columns are all NULL from a missing row. So a SQL
+// mirror without an expiry column needs that only if it writes, or has got an empty hash.
 MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
+  if (!source_.mirrors || !source_.is_sql() || store_.has_expiry || store_.writes())
+    return load(keys, true, results);
+  const MaybeStoreFailure failed = load(keys, false, results);
+  const auto is_empty_hash = [](const LoadResult& each) {
+    return each.row.kind == StoreRow::Kind::kHash && each.row.texts.empty();
+  };
+  return failed || std::ranges::none_of(*results, is_empty_hash) ? failed
+                                                                 : load(keys, true, results);
+}
+
+MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, bool asks_expiry,
+                                  std::vector<LoadResult>* results) {
   const bool has_hashes = store_.has_hashes;
   std::vector<Bytes> mget = {"MGET"};
   for (const Bytes key : keys) {
@@ -98,10 +112,6 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadR
     }
   }
   if (!has_hashes) add(mget);
-  // PEXPIRETIME also distinguishes a row whose columns are all NULL from a missing row. A SQL
-  // mirror without an expiry column needs that only if it writes.
-  const bool asks_expiry =
-      !source_.mirrors || !source_.is_sql() || store_.has_expiry || store_.writes();
   for (const Bytes key : keys.first(asks_expiry ? keys.size() : 0))
     add({"PEXPIRETIME", row_key(key)});
   const ParsedReply never{.kind = Reply::kInteger, .integer = kNoExpiry};
@@ -402,15 +412,50 @@ MaybeStoreFailure StoreLink::adopt(Bytes name, Bytes owner, Bytes new_id,
   return std::nullopt;
 }
 
-MaybeStoreFailure StoreLink::scan(std::string* cursor, size_t count,
-                                  std::vector<std::string>* keys) {
-  add({"SCAN", *cursor, "COUNT", std::to_string(count)});
+MaybeStoreFailure StoreLink::scan(std::string* cursor, size_t count, std::vector<std::string>* keys,
+                                  KeylessRows* keyless) {
+  const bool asks_keyless = keyless != nullptr && source_.is_sql();
+  const std::string count_text = std::to_string(count);
+  const Bytes argv[] = {"SCAN", *cursor, "COUNT", count_text, "LEFTOUT"};
+  add(std::span(argv).first(asks_keyless ? 5 : 4));
   if (MaybeStoreFailure failed = exchange()) return failed;
   const std::vector<ParsedReply>& page = replies_[0].elements;
-  if (page.size() != 2 || !page[0].is(Reply::kBulk) || !has_only_texts(page[1]))
+  if (page.size() < 2 || !page[0].is(Reply::kBulk) || !has_only_texts(page[1]))
     return broken(kUnexpected);
   *cursor = page[0].text;
   *keys = texts_of(page[1], stripped_);
+  if (!asks_keyless || page.size() < 3 || page[2].elements.size() != 2) return std::nullopt;
+  if (keyless->count == 0) keyless->example = page[2].elements[1].text;
+  keyless->count += parse_uint(page[2].elements[0].text).value_or(0);
+  return std::nullopt;
+}
+
+MaybeStoreFailure StoreLink::ask_pair(Bytes request, std::vector<std::string>* texts) {
+  add({request});
+  if (MaybeStoreFailure failed = exchange()) return failed;
+  if (!has_only_texts(replies_[0]) || replies_[0].elements.size() != 2) return broken(kUnexpected);
+  *texts = texts_of(replies_[0]);
+  return std::nullopt;
+}
+
+MaybeStoreFailure StoreLink::clock(DatabaseClock* clock) {
+  std::vector<std::string> texts;
+  if (MaybeStoreFailure failed = ask_pair("CLOCK", &texts)) return failed;
+  const std::optional<int64_t> unix_ms = parse_int(texts[1]);
+  if (!unix_ms || *unix_ms < 0) return broken(kUnexpected);
+  *clock = {std::move(texts[0]), *unix_ms};
+  return std::nullopt;
+}
+
+MaybeStoreFailure StoreLink::method(MirrorMethod* method, std::string* cause) {
+  std::vector<std::string> texts = {"follow", ""};
+  if (program_.is_child()) {
+    if (MaybeStoreFailure failed = ask_pair("METHOD", &texts)) return failed;
+  }
+  const auto found = std::ranges::find(kMirrorMethodNames, texts[0]);
+  if (texts[0].empty() || found == kMirrorMethodNames.end()) return broken(kUnexpected);
+  *method = static_cast<MirrorMethod>(found - kMirrorMethodNames.begin());
+  *cause = printable(texts[1], texts[1].size());
   return std::nullopt;
 }
 

@@ -61,6 +61,17 @@ struct RowWriteResult {
   std::vector<Cell> changed;
 };
 
+struct DatabaseClock {
+  std::string database;  // It identifies the database, and differs after its failover.
+  int64_t unix_ms = 0;
+};
+
+// The rows that a scan has passed, because they have no usable key.
+struct KeylessRows {
+  uint64_t count = 0;
+  std::string example;
+};
+
 class StoreLink {
  public:
   // `map_id` names the map on a shared connection. It is 0 if the connection serves no other map.
@@ -102,13 +113,21 @@ class StoreLink {
   MaybeStoreFailure adopt(Bytes name, Bytes owner, Bytes new_id,
                           std::array<std::string, kWriterSessions>* ids, std::string* flaw);
   // Reads one page of the table's keys. A scan begins and ends with the cursor "0".
-  MaybeStoreFailure scan(std::string* cursor, size_t count, std::vector<std::string>* keys);
+  // It adds to `keyless`, if that is given and the store is SQL.
+  MaybeStoreFailure scan(std::string* cursor, size_t count, std::vector<std::string>* keys,
+                         KeylessRows* keyless = nullptr);
+  MaybeStoreFailure clock(DatabaseClock* clock);  // REQUIRES: knows_claims()
+  // Asks how a mirror of this store learns of changes, and why.
+  MaybeStoreFailure method(MirrorMethod* method, std::string* cause);
   // Returns true if the connection on which this link has fenced is gone.
   bool has_lost_name() const { return fenced_on_ != 0 && fenced_on_ != connection_.number(); }
   void forget_name() { fenced_on_ = 0; }
   void release();  // Removes the map from a shared connection.
 
  private:
+  MaybeStoreFailure load(std::span<const Bytes> keys, bool asks_expiry,
+                         std::vector<LoadResult>* results);
+  MaybeStoreFailure ask_pair(Bytes request, std::vector<std::string>* texts);
   bool sends_parts(const RowChange& change) const;
   Bytes row_key(Bytes key) const { return key.substr(stripped_.size()); }
   void add(std::span<const Bytes> argv) { connection_.add(argv); }

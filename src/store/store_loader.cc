@@ -163,7 +163,7 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
     ask(link, loads.first(loads.size() / 2));
     return ask(link, loads.subspan(loads.size() / 2));
   }
-  if (failed) results.assign(loads.size(), {{}, failed});
+  if (failed) results.assign(loads.size(), {{}, failed, false});
   const auto passed = std::ranges::count_if(results, [](const auto& each) { return !each.failed; });
   health.loads.fetch_add(static_cast<uint64_t>(passed));
   if (passed > 0) {
@@ -172,6 +172,10 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
     note_failure(*loads[0], *results[0].failed);
   }
   for (size_t i = 0; i < loads.size(); i++) {
+    // A user's program may refuse a query for any reason.
+    loads[i]->is_refused = results[i].failed &&
+                           results[i].failed->kind == StoreFailure::Kind::kRefused &&
+                           (results[i].is_of_key || context_.store.source.is_sql());
     answer(*loads[i], std::move(results[i].row), results[i].failed ? results[i].failed->cause : "");
   }
 }

@@ -77,7 +77,7 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, const T
       set_outbox_entry_aside(context.server, key, how.stale_reason, effects);
       set_aside++;
     }
-    context.forget(shard, key, effects);
+    context.forget_write(shard, key, effects);
   }
   return set_aside;
 }
@@ -107,8 +107,7 @@ bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk
 
 }  // namespace
 
-// The reset forgets the reported keys, whose loads would have told the near caches. So it empties
-// those caches.
+// No load may tell the near caches in time, so they are emptied.
 void reset_mirror(StoreContext& context) {
   context.store.mirror->reset();
   warn_clients_of_map(context);

@@ -14,6 +14,7 @@
 #include "executor/stores/query_gate.h"
 #include "script/script_running.h"
 #include "server_state/flush_log.h"
+#include "server_state/mirror.h"
 
 namespace cobnut {
 namespace {
@@ -27,7 +28,10 @@ class MapClearTask final : public MapTask {
 
  private:
   void perform(Reply& reply) override {
-    const auto cancel_fetches = [this](Shard& shard) {
+    const StorePointer store = server.stores.find((*maps_)[map_].name);
+    Mirror* const mirror = store != nullptr ? store->mirror : nullptr;
+    const auto cancel_fetches = [this, mirror](Shard& shard) {
+      if (mirror != nullptr) shard.watches.mark_map(map_);
       shard.fetches.cancel_if([this](Bytes key) { return maps_->match(0, key) == map_; });
     };
     const KeyScan::Plan plan{
@@ -39,13 +43,23 @@ class MapClearTask final : public MapTask {
         .before_shard = cancel_fetches};
     Client caller = client;
     caller.needs_acl_check = false;  // Each slice checks the permissions for the whole prefix.
+    uint64_t kept_rows = 0;
     call_for_each_key(plan, [&](const ScannedKey& at) {
+      if (mirror != nullptr && at.db == 0) {
+        kept_rows++;
+        return true;
+      }
       const Bytes argv[] = {"del", at.key.bytes};
       caller.db = at.db;
       call(removal_row(), argv, at, caller);
       return true;
     });
-    reply.integer(static_cast<int64_t>(keys_done()));
+    // A mirror keeps its rows for queries, and loads them all again (F16).
+    if (mirror != nullptr && ok()) {
+      mirror->reset();
+      server.tracking.invalidate_all();
+    }
+    reply.integer(static_cast<int64_t>(keys_done() + kept_rows));
   }
 
   const MapTablePointer maps_;  // as they were at the start

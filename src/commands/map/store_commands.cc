@@ -1,4 +1,5 @@
 // The store behind a map: MAP.STORE, MAP.LOAD, MAP.SYNC and MAP.EVICT.
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,10 +10,11 @@
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
 #include "executor/deferred/deferred_reply.h"
-#include "executor/stores/loaded_rows.h"
+#include "executor/stores/mirrored_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/outbox_steps.h"
 #include "server_state/archive.h"
+#include "server_state/mirror.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -58,7 +60,7 @@ void reply_follow(Reply& reply, const FollowStats& stats) {
   reply_cause(reply, "stream-error", stats.stream_error);
 }
 
-constexpr size_t kMirrorFields = 5;
+constexpr size_t kMirrorFields = 12;
 
 void reply_mirror(Reply& reply, const MirrorStats& stats) {
   reply.bulk("mirror");
@@ -68,6 +70,15 @@ void reply_mirror(Reply& reply, const MirrorStats& stats) {
                             {"mirror-pending", stats.pending_keys}};
   reply_figures(reply, figures);
   reply_cause(reply, "mirror-cause", stats.cause);
+  reply.bulk("mirror-age-ms");
+  stats.age_ms ? reply.integer(static_cast<int64_t>(*stats.age_ms)) : reply.null();
+  const Figure later_figures[] = {{"mirror-serving", stats.serves},
+                                  {"mirror-pass-ms", stats.pass_ms},
+                                  {"mirror-left-out", stats.left_out}};
+  reply_figures(reply, later_figures);
+  reply_cause(reply, "mirror-left-out-row", stats.left_out_row);
+  reply_cause(reply, "mirror-method", kMirrorMethodNames[static_cast<size_t>(stats.method)]);
+  reply_cause(reply, "mirror-method-cause", stats.method_cause);
 }
 
 Bytes state_of_store(const StoreStats& stats) {
@@ -205,6 +216,13 @@ void await_sync(const std::shared_ptr<DeferredReply>& deferred, const StorePoint
     return deferred->home().signals.add(*synced, until_ms,
                                         [=] { await_sync(deferred, store, synced, until_ms); });
   }
+  // A successor answers queries with the rows that it has got from this master (F17).
+  if (store->mirror != nullptr && synced->has_fired()) {
+    Server& server = deferred->home().server;
+    need_all_changes(deferred->session(), server);
+    if (server.aof.gates_writes())
+      deferred->session().reply_needs.add_write(server.aof.log->appended());
+  }
   deferred->post([store, synced](Reply& reply) {
     if (synced->has_fired()) return reply.ok();
     const FollowStats stats = store->stats().follow.value_or(FollowStats{});
@@ -221,8 +239,10 @@ void cmd_map_sync(Context& cx, Args args) {
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
   if (cx.server.cluster.shows_slots() && !cx.server.has_slots()) return cx.reply.ok();
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
-  await_sync(deferred, store, store->sync(),
-             monotonic_clock_ms() + store->tuning.timeout_ms.load());
+  const bool awaits_pass = store->mirror != nullptr && store->mirror->needs_passes();
+  const int64_t timeout_ms = std::max(store->tuning.timeout_ms.load(),
+                                      awaits_pass ? store->freshness.max_stale_ms.load() : 0);
+  await_sync(deferred, store, store->sync(), monotonic_clock_ms() + timeout_ms);
 }
 
 KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {
@@ -232,8 +252,13 @@ KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {
 // ---- MAP.EVICT
 
 bool evict_key(Context& cx, const Key& key) {
-  if (cx.server.stores.of_key(cx.keys.db(), key.bytes) != nullptr) return drop_key(cx, key);
+  const Store* const store = cx.server.stores.of_key(cx.keys.db(), key.bytes);
   const Found found = cx.keys.peek(key);
+  if (store != nullptr) {
+    const bool stays =
+        !cx.client.replays && distrust_row(*store, cx.server.shards.of(key.position), key);
+    return stays ? static_cast<bool>(found) : drop_key(cx, key);
+  }
   if (found) cx.keys.remove(key, found, Event::kEvicted);
   return static_cast<bool>(found);
 }

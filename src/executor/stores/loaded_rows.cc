@@ -163,16 +163,20 @@ const StoreRow& row_with_pending(const Store& store, const Fetch& fetch,
 }
 
 // Only a mirror has no TTL of its own, so only there must the expiry be the row's.
-void remove_unless_equal(Server& server, const Store& store, const Key& key, const StoreRow* row) {
+bool equals_row(Server& server, const Store& store, const Key& key, const StoreRow& row) {
   Keyspace& keyspace = server.shards.of(key.position).keyspace;
   const Found found = keyspace.peek(0, key);
-  if (!found) return;
-  Mirror* const mirror = store.mirror;
+  if (!found || found->type() != store.type) return false;
   const int64_t expiry_ms = found->has_expiry() ? found->expiry_ms() : kNoExpiry;
-  if (row != nullptr && found->type() == store.type && (!mirror || expiry_ms == row->expiry_ms)) {
-    const MaterializedEntry whole(keyspace, *found.entry);
-    if (whole && has_value_of(*whole, *row, keyspace.now_ms())) return;
-  }
+  if (store.mirror != nullptr && expiry_ms != row.expiry_ms) return false;
+  const MaterializedEntry whole(keyspace, *found.entry);
+  return whole && has_value_of(*whole, row, keyspace.now_ms());
+}
+
+void remove_unless_equal(Server& server, const Store& store, const Key& key, const StoreRow* row) {
+  if (!server.shards.of(key.position).keyspace.peek(0, key)) return;
+  if (row != nullptr && equals_row(server, store, key, *row)) return;
+  Mirror* const mirror = store.mirror;
   if (mirror != nullptr) mirror->expect_removals(key, true);
   invalidate_key(server, key);
   if (mirror != nullptr) mirror->expect_removals(key, false);

@@ -26,6 +26,7 @@ void prepare_reload(const Store& store, Shard& shard, const Key& key, Fetch& fet
 // Returns the answer of a fetch with these changes laid over it. `rows` keeps the result alive.
 const StoreRow& row_with_pending(const Store& store, const Fetch& fetch,
                                  std::forward_list<StoreRow>& rows);
+bool equals_row(Server& server, const Store& store, const Key& key, const StoreRow& row);
 // Invalidates a key unless it equals this row, which is nullptr if there is none. In a mirror, the
 // caller then inserts the row, or reports that it lacks it.
 void remove_unless_equal(Server& server, const Store& store, const Key& key, const StoreRow* row);

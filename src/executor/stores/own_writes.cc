@@ -1,9 +1,10 @@
 #include "executor/stores/own_writes.h"
 
 #include <string>
+#include <utility>
 
 #include "command_api/key_access.h"
-#include "executor/stores/loaded_rows.h"
+#include "executor/stores/mirrored_rows.h"
 #include "server_state/mirror.h"
 
 namespace cobnut {
@@ -20,8 +21,11 @@ void OwnWrites::begin_command(const Request& request) {
   for_each_access(*request.spec, request.args, keys_.db(), [&](const KeyAccess& access) {
     if (!access.writes() || !server_.stores.is_followed(access.db, access.name())) return;
     const Key key = access.key();
-    if (keys_.held() == nullptr || keys_.holds(keys_.shard_index(key.position)))
-      targets_.push_back({key, keys_.at(key).stats().dirty.get()});
+    if (keys_.held() != nullptr && !keys_.holds(keys_.shard_index(key.position))) return;
+    const Store& store = *server_.stores.of_key(0, key.bytes);
+    std::optional<StoreRow> row;
+    if (store.mirror != nullptr) row = copy_of_key(server_, store, key);
+    targets_.push_back({key, keys_.at(key).stats().dirty.get(), std::move(row)});
   });
   expect_removals(true);
 }
@@ -36,14 +40,16 @@ void OwnWrites::expect_removals(bool expects) {
 
 void OwnWrites::end_command(const Request& request, bool is_inner) {
   expect_removals(false);
-  for (const auto& [key, shard_changes_before] : targets_) {
+  for (auto& [key, shard_changes_before, row_before] : targets_) {
     Shard& shard = server_.shards.of(key.position);
     if (shard.keyspace.stats().dirty.get() == shard_changes_before) continue;
     Store& store = *server_.stores.of_key(0, key.bytes);
     if (!store.source.loads()) {
       store.note_filled(key.bytes);
     } else if (shard.outbox.unsent(key.bytes) == nullptr) {
-      shard.written_rows.emplace(key.bytes);
+      shard.written_rows.try_emplace(std::string(key.bytes), std::move(row_before));
+    } else if (store.mirror != nullptr && !store.has_expiry && store.source.is_sql()) {
+      remove_ttl(store, key);
     }
   }
   if (is_inner) return;
@@ -54,8 +60,26 @@ void OwnWrites::end_command(const Request& request, bool is_inner) {
   for (Shard* shard : server_.shards) drop_written(*shard);
 }
 
+// The row stays, whatever TTL a client gives to its key.
+void OwnWrites::remove_ttl(const Store& store, const Key& key) {
+  const Found found = keys_.at(key).peek(0, key);
+  if (!found || !found->has_expiry()) return;
+  std::optional<StoreRow> row = copy_of_key(server_, store, key);
+  if (!row) return;
+  row->expiry_ms = kNoExpiry;
+  put_back(server_, keys_, key, *row);
+}
+
 void OwnWrites::drop_written(Shard& shard) {
-  for (const std::string& name : shard.written_rows) invalidate_key(server_, Key(name));
+  for (const auto& [name, row_before] : shard.written_rows) {
+    const Key key(name);
+    if (row_before && shard.outbox.unsent(name) == nullptr &&
+        distrust_row(*server_.stores.of_key(0, name), shard, key)) {
+      put_back(server_, keys_, key, *row_before);
+    } else {
+      invalidate_key(server_, key);
+    }
+  }
   shard.written_rows.clear();
 }
 

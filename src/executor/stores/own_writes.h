@@ -1,13 +1,14 @@
 // Limits how long a client's write stays in a map that follows changes in its store, because the
 // store may never report a change that corrects it. In a map that loads missing keys, a written key
-// without an outbox entry is removed when its request ends (rule F6 of src/store/FOLLOW.md). In a
-// map that the application fills, the key is reported to the store's follower (F5).
+// without an outbox entry is removed when its request ends (rule F6 of src/store/FOLLOW.md). A
+// mirror undoes the write instead (F16). In a map that the application fills, the key is reported to the store's follower (F5).
 //
 // It uses the keys that a command names, and needs no record of changes. So cache hits in a
 // read-only map do not pay for recording. Owner: the thread that holds the shards of the request.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "command_api/request.h"
@@ -28,9 +29,11 @@ class OwnWrites {
   struct Target {
     Key key;
     uint64_t shard_changes_before;
+    std::optional<StoreRow> row_before;  // only in a mirror
   };
 
   void expect_removals(bool expects);
+  void remove_ttl(const Store& store, const Key& key);
   void drop_written(Shard& shard);
 
   Server& server_;

@@ -46,7 +46,11 @@ void QueryGate::await_open(Store& store) {
   constexpr int64_t kOpenMostMs = 10'000;
   const uint64_t role_epoch = task_.server.replication.role_epoch.load();
   const int64_t until_ms = monotonic_clock_ms() + kOpenMostMs;
-  const auto is_open = [&] { return store.is_open(role_epoch, monotonic_clock_ms()); };
+  const auto is_open = [&] {
+    const bool has_age = store.mirror != nullptr && store.mirror->serves_queries();
+    return has_age ? !store.takes_over(role_epoch)
+                   : store.is_open(role_epoch, monotonic_clock_ms());
+  };
   while (!is_open()) {
     const SignalPointer change = store.next_change();
     if (is_open() || (task_.may_yield() && task_.await(*change, until_ms))) continue;
@@ -64,7 +68,7 @@ void QueryGate::await_whole(const StorePointer& store) {
   while (task_.ok()) {
     const SignalPointer change = store->next_change();
     Passed passed{store, mirror.gaps(), mirror.losses()};
-    if (mirror.is_whole()) return mirrors_.push_back(std::move(passed));
+    if (mirror.serves_queries()) return mirrors_.push_back(std::move(passed));
     if (!task_.may_yield() || monotonic_clock_ms() >= until_ms)
       return task_.fail(not_whole(*store) + progress_of(mirror.stats()));
     store->wake();

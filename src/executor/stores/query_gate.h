@@ -1,6 +1,6 @@
 // What StoreGate is for one key, this is for a task that reads many keys of a map: it waits until
-// the map may be served. A mirror must also be whole, and stay so until the task has read its keys
-// (F13). Owner: the thread of the task.
+// the map may be served. A mirror must be younger than max-stale, and lose no key that the task
+// reads (F13). Owner: the thread of the task.
 #pragma once
 
 #include <cstdint>

@@ -254,14 +254,32 @@ MaybeCause cause_in_replication(const Symptoms& now) {
 }
 
 MaybeCause cause_in_mirror(const std::string& name, const MirrorStats& mirror) {
-  if (mirror.state == MirrorState::kWhole || mirror.state == MirrorState::kStandby)
-    return std::nullopt;
+  if (mirror.state == MirrorState::kStandby) return std::nullopt;
   if (mirror.state == MirrorState::kFull) {
     return Cause{"The table of the mirror " + name + " does not fit.",
-                 "Its queries fail. Raise maxmemory or its max-size, or give it the tier."};
+                 "Its queries fail within max-stale. Raise maxmemory or its max-size, or give it "
+                 "the tier."};
   }
-  return Cause{"The mirror " + name + " is not whole.",
-               "Its queries wait or fail. MAP.STORE has the progress and the cause."};
+  if (mirror.holding_ms > 0) {
+    const std::string effect =
+        mirror.method == MirrorMethod::kCompare ? "So its rows can be older than that. "
+        : mirror.method == MirrorMethod::kPoll  ? "So its queries fail at times. "
+                                                : "So its queries fail after a reset. ";
+    return Cause{"The mirror " + name + " cannot compare its table within max-stale.",
+                 effect + "A max-stale of " + std::to_string(mirror.holding_ms / 1000 + 1) +
+                     " s would hold."};
+  }
+  if (mirror.state == MirrorState::kFailing && mirror.serves) {
+    return Cause{"The mirror " + name + " cannot load all rows.",
+                 "Its queries work until max-stale has passed. MAP.STORE has the cause."};
+  }
+  if (mirror.state != MirrorState::kWhole && !mirror.serves) {
+    return Cause{"The mirror " + name + " is not whole.",
+                 "Its queries wait or fail. MAP.STORE has the progress and the cause."};
+  }
+  if (mirror.left_out == 0) return std::nullopt;
+  return Cause{"The mirror " + name + " leaves rows out of its queries.",
+               "MAP.STORE counts them, and names one with its cause."};
 }
 
 MaybeCause cause_in_stores(const Symptoms& now) {

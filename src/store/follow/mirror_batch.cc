@@ -7,10 +7,24 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "executor/eviction/eviction_round.h"
+#include "executor/stores/outbox_records.h"
 #include "executor/stores/write_basis.h"
 #include "store/child_program.h"
 
 namespace cobnut::store {
+namespace {
+
+std::string error_of(const Key& key, const std::string& cause) {
+  return "key '" + printable(key.bytes, 100) + "': " + cause;
+}
+
+// A counter that gets another digit, or a stock that is corrected, must not need room.
+bool is_about_as_large(const StoreRow& row, const std::optional<StoreRow>& old) {
+  constexpr size_t kSlackBytes = 16;
+  return old && row.bytes() <= old->bytes() + kSlackBytes;
+}
+
+}  // namespace
 
 std::vector<Key> sorted_keys(std::span<const std::string> names) {
   std::vector<Key> keys(names.begin(), names.end());
@@ -125,6 +139,7 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
   Shard& shard = server_.shards.of(key.position);
   if (!mirror_.keeps(key)) {
     if (server_.stores.of_key(0, key.bytes) == &store_) drop_row(shard, key);
+    mirror_.left_out.erase(key.bytes);
     return mirror_.end_load(key);
   }
   const auto if_live = [&](const StoreRow& row) {
@@ -147,9 +162,14 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
     }
     return;
   }
+  if (fetch->is_refused) return leave_out(keys, key, fetch->error);
   if (!fetch->error.empty())
-    return fail(key, MirrorState::kFailing,
-                "key '" + printable(key.bytes, 100) + "': " + fetch->error);
+    return fail(keys, key, MirrorState::kFailing, error_of(key, fetch->error));
+  if (fetch->row.kind == StoreRow::Kind::kHash && fetch->row.texts.empty()) {
+    mirror_.left_out.note_empty(key.bytes);
+  } else {
+    mirror_.left_out.erase(key.bytes);
+  }
   std::forward_list<StoreRow> laid_over;
   const StoreRow* const row = if_live(row_with_pending(store_, *fetch, laid_over));
   shard.fetches.note_use(fetch);
@@ -162,16 +182,31 @@ void MirrorBatch::apply(Keys& keys, const Load& load) {
 // Makes the key equal to `row`, which is nullptr if the table has no such row.
 void MirrorBatch::put(Keys& keys, const Key& key, const StoreRow* row) {
   const bool is_new = !keys.peek(key);
-  if (!is_new) remove_unless_equal(server_, store_, key, row);
-  if (row == nullptr || (!is_new && keys.peek(key))) return mirror_.end_load(key);
+  if (row == nullptr) remove_unless_equal(server_, store_, key, nullptr);
+  if (row == nullptr || (!is_new && equals_row(server_, store_, key, *row)))
+    return mirror_.end_load(key);
   if (is_new && is_crowded_)
-    return fail(key, MirrorState::kFull,
+    return fail(keys, key, MirrorState::kFull,
                 "mirrors and indexes leave a tenth of maxmemory to other keys");
   Bytes error = admit_rows(server_, nullptr, keys, {&key, 1});
-  if (error.empty() && !keep_row(server_, keys, key, *row, row->expiry_ms))
+  if (!is_new && error.starts_with("OOM") &&
+      is_about_as_large(*row, copy_of_key(server_, store_, key)))
+    error = {};
+  if (error.empty()) {
+    const JoinedRecords joined(is_new ? nullptr : keys.effects());
+    remove_unless_equal(server_, store_, key, nullptr);
+    if (keep_row(server_, keys, key, *row, row->expiry_ms)) return mirror_.end_load(key);
+    if (!is_new) mirror_.note_gap();
     error = err::kOutOfMemory;
-  if (error.empty()) return mirror_.end_load(key);
-  fail(key, error.starts_with("OOM") ? MirrorState::kFull : MirrorState::kFailing, error);
+  }
+  fail(keys, key, error.starts_with("OOM") ? MirrorState::kFull : MirrorState::kFailing, error);
+}
+
+// F15
+void MirrorBatch::leave_out(Keys& keys, const Key& key, const std::string& cause) {
+  if (!mirror_.left_out.note_refused(key.bytes, cause))
+    return fail(keys, key, MirrorState::kFailing, error_of(key, cause));
+  put(keys, key, nullptr);
 }
 
 // A table that is too large must not make the server refuse all other writes.
@@ -191,14 +226,19 @@ bool MirrorBatch::crowds_out_others() const {
   return beyond(used, movable) >= most;
 }
 
-// The key leaves as in any followed map, so that the bound holds for near caches.
-void MirrorBatch::fail(const Key& key, MirrorState why, Bytes error) {
+// The old row stays for queries, while the age stands still. Near caches must drop it.
+void MirrorBatch::fail(Keys& keys, const Key& key, MirrorState why, Bytes error) {
   if (trouble == MirrorState::kWhole) {
     trouble = why;
     mirror_.set_trouble(why, std::string(error));
   }
   failed.emplace_back(key.bytes);
+  const Mirror::Failure failure = mirror_.fail_load(key);
+  if (failure == Mirror::Failure::kRepeated) return;
+  const std::optional<StoreRow> old = copy_of_key(server_, store_, key);
+  if (failure == Mirror::Failure::kFirst && old) return put_back(server_, keys, key, *old);
   remove_unless_equal(server_, store_, key, nullptr);
+  mirror_.note_gap();
 }
 
 }  // namespace cobnut::store

@@ -40,11 +40,11 @@ class MirrorBatch {
   MirrorBatch(StoreContext& context, StoreLoader& loader, uint64_t role_epoch, uint64_t resets)
       : context_(context), loader_(loader), role_epoch_(role_epoch), resets_(resets) {}
 
-  // Returns true if each key now equals its row, or is among `failed`. Returns false if the batch
+  // Returns true if each key now equals its row, is left out, or is among `failed`. Returns false if the batch
   // had to stop, for example because the map was reset.
   bool run(std::span<const std::string> names);
 
-  std::vector<std::string> failed;            // These keys keep their marks, and are not served.
+  std::vector<std::string> failed;            // These keys keep their marks and their old rows.
   MirrorState trouble = MirrorState::kWhole;  // why the first key has failed, if any has
   size_t row_bytes = 0;                       // the total size of the loaded rows
 
@@ -60,8 +60,9 @@ class MirrorBatch {
   bool apply_slice(std::span<const Load> slice, std::span<Shard* const> shards, Effects* effects);
   void apply(Keys& keys, const Load& load);
   void put(Keys& keys, const Key& key, const StoreRow* row);
+  void leave_out(Keys& keys, const Key& key, const std::string& cause);
   bool crowds_out_others() const;
-  void fail(const Key& key, MirrorState why, Bytes error);
+  void fail(Keys& keys, const Key& key, MirrorState why, Bytes error);
 
   StoreContext& context_;
   StoreLoader& loader_;

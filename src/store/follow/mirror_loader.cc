@@ -29,8 +29,9 @@ bool has_open_slot(const Server& server) {
 
 void MirrorLoader::run() {
   while (!context_.stops.load()) {
+    logged_age_.tend();
     if (step()) {
-      if (mirror_.is_whole()) context_.store.note_change();
+      if (mirror_.serves_queries()) context_.store.note_change();
       continue;
     }
     log_state();
@@ -45,6 +46,19 @@ bool MirrorLoader::step() {
   role_epoch_ = server_.replication.role_epoch.load();
   const int64_t now_ms = monotonic_clock_ms();
   if (!may_load(now_ms)) return false;
+  if (phase_ == Phase::kFilled && mirror_.settled() >= page_end_ && is_pass_due(now_ms))
+    begin_comparison();
+  const int64_t began_us = monotonic_clock_us();
+  const bool has_worked = work(now_ms);
+  if (pass_.has_begun && !pass_.is_finished && has_worked && failed_.keys.empty()) {
+    pass_.work_us += monotonic_clock_us() - began_us;
+    if (!earlier_pass_ms_) mirror_.set_pass_ms(pass_.work_us / 1000);
+  }
+  if (phase_ == Phase::kFilled && mirror_.settled() >= page_end_) finish_pass();
+  return has_worked;
+}
+
+bool MirrorLoader::work(int64_t now_ms) {
   if (!failed_.keys.empty() && now_ms >= failed_.retry_ms) return retry_failed();
 
   const bool is_page_loaded = mirror_.settled() >= page_end_;
@@ -59,39 +73,52 @@ bool MirrorLoader::may_load(int64_t now_ms) const {
          server_.leads(now_ms) && loader_.may_ask();
 }
 
-// ---- The transitions
-
-// Each reset is also a gap. The gaps are read first, so that a scan can never count for a reset
-// whose comparison has not begun.
-void MirrorLoader::follow_resets_and_gaps() {
-  const uint64_t gaps = mirror_.gaps();
-  const uint64_t resets = mirror_.resets();
-  if (resets != resets_) {
-    resets_ = resets;
-    begin_comparison();
-  }
-  if (gaps != gaps_) {
-    gaps_ = gaps;
-    scan_.cursor = "0";
-    mirror_.scanned_rows.store(0);
-    if (phase_ == Phase::kFilled) phase_ = Phase::kScanning;
-  }
+// Repeated passes take at most half of the time, and a tenth if they cannot keep the bound anyway.
+bool MirrorLoader::is_pass_due(int64_t now_ms) const {
+  constexpr int64_t kUnfitPassesPerPause = 9;
+  const MirrorAge age = mirror_.age();
+  const bool was_reset = pass_.resets != resets_;
+  if (age.method == MirrorMethod::kFollow) return was_reset;
+  const int64_t max_stale_ms = context_.store.freshness.max_stale_ms.load();
+  const int64_t work_ms = pass_.work_us / 1000, paused_ms = now_ms - pass_.scanned_ms;
+  if (was_reset && age.method == MirrorMethod::kCompare) return true;
+  if (!age.needs_passes(max_stale_ms)) return paused_ms >= kUnfitPassesPerPause * work_ms;
+  const bool is_wanted = was_reset || mirror_.ordered_ms() >= pass_.began_ms ||
+                         now_ms >= pass_.began_ms + max_stale_ms / 2 - work_ms;
+  return is_wanted && paused_ms >= work_ms;
 }
 
-// The reset has removed all marks, also those of the failed keys.
+// ---- The transitions
+
+// The starts are read last, so that no pass can count for a start that has removed its marks.
+void MirrorLoader::follow_resets_and_gaps() {
+  const uint64_t gaps = mirror_.gaps();
+  resets_ = mirror_.resets();
+  if (const uint64_t starts = mirror_.starts(); std::exchange(starts_, starts) != starts) {
+    failed_.keys.clear();
+    failed_.bytes = 0;
+    mirror_.set_trouble(MirrorState::kWhole, {});
+    begin_comparison();
+  }
+  if (std::exchange(gaps_, gaps) == gaps) return;
+  scan_.cursor = "0";
+  pass_.is_finished = false;
+  if (phase_ == Phase::kFilled) phase_ = Phase::kScanning;
+}
+
 void MirrorLoader::begin_comparison() {
   phase_ = Phase::kComparing;
+  pass_ = {};
   comparison_.shard = 0;
   comparison_.walk.reset();
-  failed_.keys.clear();
-  failed_.bytes = 0;
+  scan_.cursor = "0";
   mirror_.compared_keys.store(0);
-  mirror_.set_trouble(MirrorState::kWhole, {});
+  mirror_.scanned_rows.store(0);
 }
 
 void MirrorLoader::finish_shard() {
   ASSERT(phase_ == Phase::kComparing);
-  mirror_.note_compared(comparison_.shard, resets_);
+  mirror_.note_compared(comparison_.shard, pass_.resets);
   comparison_.shard++;
   comparison_.walk.reset();
   if (comparison_.shard == server_.shards.size()) phase_ = Phase::kScanning;
@@ -100,8 +127,21 @@ void MirrorLoader::finish_shard() {
 void MirrorLoader::finish_scan() {
   // The map can become whole only after all keys in memory were compared (F13, F14).
   ASSERT(phase_ == Phase::kScanning && comparison_.shard == server_.shards.size());
-  mirror_.note_scanned(gaps_);
+  mirror_.left_out.note_keyless(scan_.keyless.count, scan_.keyless.example);
+  mirror_.note_scanned(pass_.resets, gaps_);
+  pass_.scanned_ms = monotonic_clock_ms();
   phase_ = Phase::kFilled;
+}
+
+// A pass counts from its start (F13). One slow pass alone does not show that passes are slow.
+void MirrorLoader::finish_pass() {
+  if (pass_.is_finished || !failed_.keys.empty() || mirror_.starts() != starts_) return;
+  pass_.is_finished = true;
+  const int64_t work_ms = pass_.work_us / 1000;
+  mirror_.set_pass_ms(std::min(work_ms, earlier_pass_ms_.value_or(work_ms)));
+  earlier_pass_ms_ = work_ms;
+  mirror_.note_pass(pass_.role_epoch, pass_.began_ms, gaps_);
+  on_settled_();
 }
 
 // ---- The fill
@@ -112,7 +152,7 @@ bool MirrorLoader::fill() {
     case Phase::kComparing:
       // A comparison may free memory, so it goes on if the loads fail for lack of memory.
       if (keeps_failing && !mirror_.is_full()) return false;
-      return compare();
+      return pass_.has_begun ? compare() : begin_pass();
     case Phase::kScanning:
       if (keeps_failing || mirror_.is_full() || monotonic_clock_ms() < scan_.due_ms) return false;
       return scan();
@@ -122,13 +162,33 @@ bool MirrorLoader::fill() {
   return false;
 }
 
+// The rows that are left out are not in memory, and may have left the table too.
+bool MirrorLoader::begin_pass() {
+  if (monotonic_clock_ms() < scan_.due_ms) return false;
+  MirrorMethod method = MirrorMethod::kUnknown;
+  std::string cause;
+  if (const MaybeStoreFailure failed = link_.method(&method, &cause)) {
+    postpone_scan(MirrorState::kFailing, failed->cause);
+    return false;
+  }
+  if (failed_.keys.empty()) mirror_.set_trouble(MirrorState::kWhole, {});
+  mirror_.set_method(method, std::move(cause));
+  pass_ = {.role_epoch = role_epoch_, .resets = resets_, .began_ms = monotonic_clock_ms()};
+  const std::vector<std::string> names = mirror_.left_out.keys();
+  const auto mark = [this](Shard&, const Key& key) {
+    if (!mirror_.mark(key, Mirror::Knowledge::kUnknown)) mirror_.left_out.erase(key.bytes);
+  };
+  pass_.has_begun = for_each_locked(context_, sorted_keys(names), mark);
+  return pass_.has_begun;
+}
+
 // Marks keys in memory, until they would fill half a batch.
 bool MirrorLoader::compare() {
   constexpr int kSegmentsMax = 64;
   const uint64_t marked_before = mirror_.marked();
   bool is_page_done = false;
   const auto mark_segment = [&](Shard& shard, MapNumber map, Effects*) {
-    if (mirror_.resets() != resets_ || !mirror_.has_stream()) {
+    if (mirror_.starts() != starts_ || !mirror_.has_stream()) {
       is_page_done = true;
       return;
     }
@@ -145,7 +205,10 @@ bool MirrorLoader::compare() {
 void MirrorLoader::compare_segment(Shard& shard, MapNumber map) {
   const ShardMaps& maps = shard.keyspace.maps();
   std::optional<SlicedWalk>& walk = comparison_.walk;
-  if (!walk) walk.emplace(shard.keyspace, SlicedWalk::Expired::kSkipped, 0, 1);
+  if (!walk) {
+    shard.fetches.outdate_map(map);  // An answer from before the pass must settle no mark.
+    walk.emplace(shard.keyspace, SlicedWalk::Expired::kSkipped, 0, 1);
+  }
   std::vector<std::string> unmarked;
   const auto mark = [&](Found found) {
     if (maps.of(0, *found.entry) != map) return;
@@ -166,9 +229,14 @@ bool MirrorLoader::scan() {
     postpone_scan(MirrorState::kWaiting, "a slot is migrating");
     return false;
   }
+  if (scan_.cursor == "0") {
+    scan_.keyless = {};
+    mirror_.scanned_rows.store(0);
+  }
   std::string next_cursor = scan_.cursor;
   std::vector<std::string> names;
-  if (const MaybeStoreFailure failed = link_.scan(&next_cursor, kMirrorBatchKeysMax, &names)) {
+  if (const MaybeStoreFailure failed =
+          link_.scan(&next_cursor, kMirrorBatchKeysMax, &names, &scan_.keyless)) {
     postpone_scan(MirrorState::kFailing, failed->cause);
     return false;
   }
@@ -225,7 +293,7 @@ bool MirrorLoader::load(std::span<const std::string> names) {
   return is_done;
 }
 
-// If too many keys have failed to remember them all, the mirror is reset and forgets them.
+// If too many keys have failed to remember them all, the mirror starts over and forgets them.
 void MirrorLoader::note_failed(std::vector<std::string> names) {
   const int64_t now_ms = monotonic_clock_ms();
   if (!names.empty() && now_ms >= failed_.retry_ms) failed_.retry_ms = now_ms + kMirrorRetryMs;
@@ -233,12 +301,15 @@ void MirrorLoader::note_failed(std::vector<std::string> names) {
     const size_t bytes = Mirror::bytes_of(name);
     if (failed_.keys.insert(std::move(name)).second) failed_.bytes += bytes;
   }
-  if (failed_.bytes > Mirror::kQueueBytesMax) reset_mirror(context_);
+  if (failed_.bytes <= Mirror::kQueueBytesMax) return;
+  mirror_.start_over();
+  warn_clients_of_map(context_);
 }
 
 void MirrorLoader::log_state() {
   const MirrorStats stats = mirror_.stats();
   const int64_t now_ms = monotonic_clock_ms();
+  log_left_out(stats);
   if (stats.state < MirrorState::kWhole || stats.state == logged_state_ || now_ms < next_log_ms_)
     return;
   logged_state_ = stats.state;
@@ -249,9 +320,19 @@ void MirrorLoader::log_state() {
   }
   next_log_ms_ = now_ms + kMirrorLogEveryMs;
   log::warning(
-      "store", "map '%s' %s, so its queries fail: %s", name.c_str(),
+      "store", "map '%s' %s, so its queries fail within max-stale: %s", name.c_str(),
       stats.state == MirrorState::kFull ? "has no room for its table" : "cannot load all rows",
       log::user_data(stats.cause, stats.cause.size()).c_str());
+}
+
+void MirrorLoader::log_left_out(const MirrorStats& stats) {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (now_ms < next_left_out_log_ms_) return;
+  if (std::exchange(logged_left_out_, stats.left_out) >= stats.left_out) return;
+  next_left_out_log_ms_ = now_ms + kMirrorLogEveryMs;
+  log::warning("store", "map '%s' leaves %s rows out of its queries: %s",
+               printable(context_.store.name).c_str(), std::to_string(stats.left_out).c_str(),
+               log::user_data(stats.left_out_row, stats.left_out_row.size()).c_str());
 }
 
 }  // namespace cobnut::store

@@ -6,12 +6,13 @@
 //               the last shard                the scan of the
 //               is compared                   table has ended
 //   kComparing ---------------> kScanning -------------------> kFilled
-//     ^                          |  ^                           |  |
-//     |                          |  '--------- a gap -----------'  |
-//     '--------- a reset --------'---------------------------------'
+//     ^                             ^                           |  |
+//     |                             '--------- a gap -----------'  |
+//     '------------------- the next pass is due -------------------'
 //
-// After a reset, any key in memory may differ from its row. After a gap, memory may only lack rows.
-// A reset also restarts a comparison that is under way, and a gap restarts a scan.
+// A *pass* is a comparison and its scan. After a reset, any key in memory may differ from its row,
+// so one more pass is due. After a gap, memory may only lack rows, so the scan begins again. A map
+// that following cannot keep right gets pass after pass (F18).
 //
 // The fill marks its next page of keys only when the last page is loaded. So neither the fill nor
 // the changes that the store reports can starve the other.
@@ -24,6 +25,7 @@
 #include <string>
 
 #include "keyspace/sliced_walk.h"
+#include "store/follow/logged_age.h"
 #include "store/follow/mirror_batch.h"
 
 namespace cobnut::store {
@@ -56,9 +58,12 @@ class MirrorLoader {
   void begin_comparison();
   void finish_shard();
   void finish_scan();
+  void finish_pass();
 
   // Each of these returns false if it could do nothing now.
+  bool work(int64_t now_ms);
   bool fill();
+  bool begin_pass();
   bool compare();
   bool scan();
   bool retry_failed();
@@ -66,10 +71,12 @@ class MirrorLoader {
   bool load(std::span<const std::string> names);
 
   bool may_load(int64_t now_ms) const;
+  bool is_pass_due(int64_t now_ms) const;
   void compare_segment(Shard& shard, MapNumber map);
   void postpone_scan(MirrorState state, std::string cause);
   void note_failed(std::vector<std::string> names);
   void log_state();
+  void log_left_out(const MirrorStats& stats);
 
   StoreContext& context_;
   Server& server_ = context_.server;
@@ -78,15 +85,24 @@ class MirrorLoader {
   const std::function<void()> on_settled_;
   StoreConnection connection_{context_.stops};
   StoreLink link_{context_.program, context_.store, connection_};
+  LoggedAge logged_age_{context_, link_};
 
-  // The current step works for these values of the role epoch, Mirror::resets() and Mirror::gaps().
+  // The current step works for this role epoch, and for these counts of the Mirror.
   uint64_t role_epoch_ = 0;
   uint64_t resets_ = 0;
+  uint64_t starts_ = 0;
   uint64_t gaps_ = 0;
 
   // All times below are monotonic.
   Phase phase_ = Phase::kComparing;
   uint64_t page_end_ = 0;  // the value of Mirror::marked() after the fill's last page
+  struct {
+    bool has_begun = false, is_finished = false;
+    uint64_t role_epoch = 0, resets = 0;
+    int64_t began_ms = 0, scanned_ms = 0;
+    int64_t work_us = 0;  // It leaves out the time in which the store was unavailable.
+  } pass_;
+  std::optional<int64_t> earlier_pass_ms_;  // the work of the last whole pass
   struct {
     size_t shard = 0;                // All shards before this one are compared.
     std::optional<SlicedWalk> walk;  // It is empty until the walk over that shard begins.
@@ -94,6 +110,7 @@ class MirrorLoader {
   struct {
     std::string cursor = "0";  // A scan begins and ends with "0", as Redis's SCAN does.
     int64_t due_ms = 0;        // After a failure, the next page waits until this time.
+    KeylessRows keyless;
   } scan_;
   struct {
     std::set<std::string> keys;  // Their loads have failed, and they still have their marks.
@@ -103,6 +120,8 @@ class MirrorLoader {
   size_t batch_keys_ = kBatchKeysLeast;  // the size of the next batch
 
   MirrorState logged_state_ = MirrorState::kFilling;
+  uint64_t logged_left_out_ = 0;
+  int64_t next_left_out_log_ms_ = 0;
   int64_t next_log_ms_ = 0;  // After a warning, nothing is logged until this time.
 };
 

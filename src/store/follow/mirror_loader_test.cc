@@ -171,7 +171,6 @@ TEST_CASE_FIXTURE(WholeMirror, "F14: a reset compares and then scans, and touche
   store.freshness.shut();
   mirror->reset();
   CHECK(!step());
-  CHECK(loader.phase() == Phase::kComparing);
   CHECK(in_memory() == before);
 
   open_gate();
@@ -194,7 +193,7 @@ TEST_CASE_FIXTURE(WholeMirror, "a gap makes a mirror scan again, and load only t
   CHECK(database.take_log() == "SCAN; SCAN; MGET");
 }
 
-TEST_CASE_FIXTURE(NewMirror, "a gap or a reset restarts the scan that is under way") {
+TEST_CASE_FIXTURE(NewMirror, "after a gap or a reset, a scan finds the rows before the cursor") {
   step_until([this] { return mirror->scanned_rows.load() > 0; });
   REQUIRE(loader.phase() == Phase::kScanning);
   database.rows["m:0"] = "before the cursor";
@@ -205,6 +204,36 @@ TEST_CASE_FIXTURE(NewMirror, "a gap or a reset restarts the scan that is under w
   with_key("m:0", [](Shard& shard, const Key& key) {
     CHECK(static_cast<bool>(shard.keyspace.peek(0, key)));
   });
+}
+
+TEST_CASE_FIXTURE(WholeMirror, "F13: a pass counts from its start, although resets keep coming") {
+  const uint64_t role_epoch = server.replication.role_epoch.load();
+  const int64_t before_ms = *mirror->as_of_ms(role_epoch);
+  while (monotonic_clock_ms() <= before_ms) std::this_thread::yield();
+  mirror->reset();
+  step_until_phase(Phase::kScanning);
+  const int64_t scanning_ms = monotonic_clock_ms();
+  CHECK(mirror->serves_queries());
+  mirror->reset();
+  step_until_phase(Phase::kFilled);
+  CHECK(!mirror->is_whole());
+  CHECK(mirror->as_of_ms(role_epoch) > before_ms);
+  CHECK(mirror->as_of_ms(role_epoch) <= scanning_ms);
+
+  SUBCASE("a gap") { mirror->note_gap(); }
+  SUBCASE("a promise of MAP.SYNC") { mirror->promise(scanning_ms + 1); }
+  CHECK(!mirror->serves_queries());
+}
+
+TEST_CASE_FIXTURE(WholeMirror, "F13: a failed load keeps the old row, and stops the age") {
+  const uint64_t role_epoch = server.replication.role_epoch.load();
+  const std::optional<int64_t> before_ms = mirror->as_of_ms(role_epoch);
+  database.failing_command = "MGET";
+  with_key("m:a", [this](Shard& shard, const Key& key) { report_row(store, shard, key); });
+  step_until([this] { return mirror->stats().state == MirrorState::kFailing; });
+  mirror->note_followed(role_epoch, *before_ms + 1000);
+  CHECK(in_memory() == database.rows);
+  CHECK(mirror->as_of_ms(role_epoch) == before_ms);
 }
 
 TEST_CASE_FIXTURE(WholeMirror, "F11: a reported key stays in memory until its row is loaded") {

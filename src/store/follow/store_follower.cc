@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "server_state/mirror.h"
+#include "store/follow/logged_age.h"
 #include "store/takeover.h"
 
 namespace cobnut::store {
@@ -167,7 +168,7 @@ bool StoreFollower::round() {
 }
 
 bool StoreFollower::awaits_mirror() const {
-  return store_.mirror != nullptr && store_.mirror->is_busy();
+  return store_.mirror != nullptr && store_.mirror->has_stream() && store_.mirror->is_busy();
 }
 
 void StoreFollower::sleep(bool is_stalled) {
@@ -267,7 +268,7 @@ bool StoreFollower::drop_keys() {
   }
   for (const std::string& key : std::exchange(outdated_, {})) drops_.add(key);
   lock.unlock();
-  const bool marks = store_.mirror != nullptr && !drops_.empty();
+  const bool marks = store_.mirror != nullptr && store_.mirror->has_stream() && !drops_.empty();
   drops_.carry_out(context_, role_epoch_);
   if (marks) {
     if (reloads_.empty() || reloads_.back().as_of_ms != confirmed_ms_ ||
@@ -285,16 +286,51 @@ void StoreFollower::extend_freshness() {
   ASSERT(drops_.empty() && reset_cause_.empty());
   if (has_pong_) confirmed_ms_ = std::max(confirmed_ms_, pinged_ms_);
   if (expires_keys_.load()) confirmed_ms_ = monotonic_clock_ms();
-  const std::vector<SignalPointer> done = take_finished_syncs();
+  std::vector<SignalPointer> done = take_finished_syncs();
   const int64_t reloaded_ms = reloads_.empty() ? kNone : reloads_.front().as_of_ms;
+  const int64_t passed_ms = compared_ms();
   MutexLock lock(mutex_);
-  const int64_t of_keys_ms = std::min({confirmed_ms_, reloaded_ms, schedule_.as_of_ms()});
+  const int64_t of_keys_ms =
+      std::min({confirmed_ms_, reloaded_ms, passed_ms, schedule_.as_of_ms()});
   lock.unlock();
   shown_as_of_ms_.store(of_keys_ms);
   has_warned_ = false;
   store_.freshness.extend(role_epoch_, std::min(of_keys_ms, repeated_reset_ms_));
+  if (store_.mirror != nullptr) {
+    store_.mirror->note_followed(role_epoch_, of_keys_ms);
+    finish_mirror_syncs(std::exchange(done, {}));
+  }
   store_.note_change();
   for (const SignalPointer& synced : done) synced->fire();
+}
+
+// If following cannot keep a mirror right, its known keys are only as fresh as the last pass (F18).
+int64_t StoreFollower::compared_ms() const {
+  if (store_.mirror == nullptr || !store_.mirror->has_stream()) return kNone;
+  const MirrorAge age = store_.mirror->age();
+  const bool is_followed = age.method != MirrorMethod::kUnknown && !age.needs_passes(max_stale_ms_);
+  return is_followed ? kNone : std::max(reset_ms_, age.pass_began_ms);
+}
+
+// A MAP.SYNC may wait for a pass (F18). Otherwise it returns, and the queries wait until the mirror
+// is that young. A successor would not know that, so it must inherit no older age (F17).
+void StoreFollower::finish_mirror_syncs(std::vector<SignalPointer> settled) {
+  Mirror& mirror = *store_.mirror;
+  for (SignalPointer& synced : settled) mirror_syncs_.push_back({std::move(synced), pinged_ms_});
+  const MirrorAge age = mirror.age();
+  std::erase_if(mirror_syncs_, [&](const MirrorSync& sync) {
+    if (sync.synced.use_count() == 1) return true;
+    const bool needs_passes = age.needs_passes(max_stale_ms_);
+    if (needs_passes && age.pass_began_ms <= sync.as_of_ms) {
+      mirror.order_pass(sync.as_of_ms);
+      return false;
+    }
+    if (!needs_passes && !mirror.is_whole()) mirror.promise(sync.as_of_ms);
+    if (!remove_void_age(context_, role_epoch_)) return false;
+    sync.synced->fire();
+    return true;
+  });
+  if (!mirror_syncs_.empty()) context_.mirror_thread.wake();
 }
 
 // In a mirror, a PONG counts when the loads of the reports before it are done (F11).
@@ -321,8 +357,9 @@ void StoreFollower::look_for_reset() {
   } else if (repeated_reset_ms_ <= bound_ms) {
     want_reset("a reset is repeated for values that the application has set late", false);
   } else if (store_.freshness.until_ms() <= now_ms) {
-    want_reset(reloads_.empty() ? "some keys could not be dropped in time"
-                                : "some rows could not be loaded in time");
+    want_reset(compared_ms() <= bound_ms ? "no comparison has ended within max-stale"
+               : reloads_.empty()        ? "some keys could not be dropped in time"
+                                         : "some rows could not be loaded in time");
   }
   MutexLock lock(mutex_);
   const bool has_overflowed = schedule_.has_overflowed();
@@ -374,8 +411,10 @@ bool StoreFollower::drop_written_keys() {
 bool StoreFollower::reset() {
   const bool has_stream = stream_.has_begun();
   if (store_.mirror != nullptr) {
-    store_.mirror->reset();  // A mirror keeps its keys, and compares them (F14).
+    // A mirror keeps its keys, and compares them (F14). No read waits for their reports any more.
+    has_stream ? store_.mirror->reset() : store_.mirror->start_over();
     store_.mirror->set_has_stream(has_stream);
+    for (Reloads& reloads : reloads_) reloads.marked = 0;
   } else if (!drop_all_rows(context_, role_epoch_)) {
     return false;
   }
@@ -389,7 +428,7 @@ bool StoreFollower::reset() {
   lock.unlock();
   drops_.clear();
   expires_keys_.store(!has_stream);
-  confirmed_ms_ = monotonic_clock_ms();
+  reset_ms_ = confirmed_ms_ = monotonic_clock_ms();
   repeated_reset_ms_ = is_first && has_stream && !store_.source.loads() ? confirmed_ms_ : kNone;
   resets_.add();
   extend_freshness();

@@ -77,6 +77,12 @@ class StoreFollower {
     std::vector<SignalPointer> syncs = {};  // These MAP.SYNC calls wait for the loads.
   };
 
+  // A MAP.SYNC whose reports a mirror has settled. It came before `as_of_ms`.
+  struct MirrorSync {
+    SignalPointer synced;
+    int64_t as_of_ms = 0;
+  };
+
   bool round();
   bool awaits_mirror() const;
   void sleep(bool is_stalled);
@@ -90,6 +96,8 @@ class StoreFollower {
   bool drop_keys();
   void extend_freshness();
   std::vector<SignalPointer> take_finished_syncs();
+  int64_t compared_ms() const;
+  void finish_mirror_syncs(std::vector<SignalPointer> settled);
 
   void look_for_reset();
   void want_reset(Bytes cause, bool is_repeated = true);
@@ -120,6 +128,8 @@ class StoreFollower {
   ChangeStream stream_{context_.program};
   PendingDrops drops_;
   std::deque<Reloads> reloads_;  // It has at most one element for each PONG within max-stale.
+  std::vector<MirrorSync> mirror_syncs_;
+  int64_t reset_ms_ = 0;  // when the last reset ended
   std::string reported_key_;
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t max_stale_ms_ = 0;

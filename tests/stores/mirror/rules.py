@@ -14,8 +14,8 @@ from tests.harness.requests import fields_of, script
 from tests.harness.resp import is_error
 from tests.harness.stores import signalled
 
-from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture, Refused, answer, answered, check_equal
-from .table import DOCUMENTS, HASHES, NOW_MS, STRINGS, Shape
+from .fixture import COUNT, MIRROR, MirrorFixture, Refused, answer, answered, check_equal
+from .table import DOCUMENTS, HASHES, NOW_MS, ROWS, STRINGS, Shape
 
 
 def await_whole(node: StoreNode) -> None:
@@ -127,7 +127,9 @@ def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
     items.sql("UPDATE items SET price = price")  # The trigger now has nothing left to change.
     node = fixture.mirror("", *DURABLE, "--notify-keyspace-events", "EAn")
     fixture.judge()
-    until("the AOF has the digest of the maps", lambda: b"maps" in pathlib.Path(node.folder, "log/1.log").read_bytes())
+    log = pathlib.Path(node.folder, "log/1.log")
+    until("the AOF has the digest of the maps, and then the age", lambda: b"maps" in (text := log.read_bytes()) and
+          b"mirror:m:" in text.rpartition(b"maps")[2])
     until("the AOF is written", lambda: node.info("persistence")["aof_buffer_length"] == "0")
     listener = fixture.connect(node)
     listener.call("PSUBSCRIBE", "*")
@@ -223,23 +225,23 @@ def test_stalled_stream(fixture: MirrorFixture) -> None:
 
 
 def test_odd_rows(fixture: MirrorFixture) -> None:
-    """a row that is no JSON fails queries until it is fixed; rows expire and come back; the table becomes empty"""
+    """a row that is no JSON fails alone until it is fixed; rows expire and come back; the table becomes empty"""
     items = fixture.create(DOCUMENTS)
     items.sql("UPDATE items SET body = '{' WHERE id = 7")
     node = fixture.mirror()
     client = fixture.connect(node)
-    node.await_store(mirror="failing")
+    node.await_store(mirror="whole", mirror_left_out=1)
     items.sql("DELETE FROM items WHERE id = 7")
     fixture.judge()
-    items.sql("UPDATE items SET body = '{' WHERE id = 8; UPDATE items SET price = 500 WHERE id = 9")
-    node.await_store(mirror="failing")
+    node.await_store(mirror_left_out=0)
+    items.sql("UPDATE items SET body = '{\"x\": 1e400}' WHERE id = 8; UPDATE items SET price = 500 WHERE id = 9")
     script(client, f"""
         {SYNC}
         JSON.GET m:8 -> STORE *
         JSON.GET m:9 .price -> 500
         MULTI -> OK
         {COUNT} -> QUEUED
-        EXEC -> [{NOT_WHOLE}*]""")
+        EXEC -> [[{ROWS - 2}]]""")
     items.sql(f"UPDATE items SET price = 1 WHERE id = 8; UPDATE items SET expires = {NOW_MS} + id WHERE id % 2 = 0")
     until("the rows have expired", lambda: not items.sql(f"SELECT id FROM items WHERE expires + 1 >= {NOW_MS}"))
     for statement in ("SELECT 1", "UPDATE items SET expires = NULL WHERE id % 4 = 0", "TRUNCATE items"):
