@@ -141,7 +141,7 @@ class SqlDriver final : public Driver {
   }
 
   MaybeFailure read_clock(DatabaseClock& clock) override {
-    return in_session(Access::kRead, [&] { return query_clock(settings_, *database_, clock); });
+    return in_session(Access::kNoTable, [&] { return query_clock(settings_, *database_, clock); });
   }
 
   MaybeFailure find_method(MirrorMethod& method) override {
@@ -152,7 +152,7 @@ class SqlDriver final : public Driver {
   }
 
  private:
-  enum class Access : uint8_t { kRead, kWrite };
+  enum class Access : uint8_t { kNoTable, kRead, kWrite };  // No lock of a table delays kNoTable.
   enum class Fence : uint8_t { kNone, kHeld, kEnded, kLost };
 
   // Another map of a transaction. If it has only kept keys, it needs no name.
@@ -196,7 +196,8 @@ class SqlDriver final : public Driver {
       return map->report_end(std::nullopt);
     }
     MaybeFailure failure = was_open ? MaybeFailure() : connect();
-    if (!failure) failure = with_current_columns(work, members);
+    if (!failure)
+      failure = access == Access::kNoTable ? work() : with_current_columns(work, members);
     // A firewall that has forgotten an idle connection resets it at its next use. Q5 ends one too.
     if (failure && was_open && access == Access::kRead && fence_ == Fence::kNone &&
         !database_->is_open() && database_->time_left_ms() > 0) {

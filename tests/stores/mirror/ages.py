@@ -232,7 +232,7 @@ def test_old_rows_serve(fixture: MirrorFixture) -> None:
     node = fixture.mirror()
     await_whole(node)
     client = fixture.connect(node)
-    with steady_searches(fixture, node):
+    with steady_searches(fixture, node, in_transactions=False):  # A full server refuses them.
         node.order("CONFIG", "SET", "maxmemory", 1)
         items.sql("UPDATE items SET price = 11 WHERE id = 10")
         script(client, f"{SYNC} \n HGET m:10 price -> 11")

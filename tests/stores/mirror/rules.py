@@ -1,6 +1,5 @@
 """Single promises about keys, loads and resets."""
 import contextlib
-import pathlib
 import signal
 import threading
 
@@ -16,6 +15,8 @@ from tests.harness.stores import signalled
 
 from .fixture import COUNT, MIRROR, MirrorFixture, Refused, answer, answered, check_equal
 from .table import DOCUMENTS, HASHES, NOW_MS, ROWS, STRINGS, Shape
+
+AGE_RECORDS_BYTES = 4000  # The rows take three times as much, or more.
 
 
 def await_whole(node: StoreNode) -> None:
@@ -117,8 +118,7 @@ def work_of(node: StoreNode) -> list[object]:
     if node.ask("FT._LIST"):
         answered(lambda: answer(node.ask(*COUNT.split())))
         index = fields_of(node.ask("FT.INFO", "items"))
-    files = node.info("persistence")
-    return [files["aof_current_size"], files["rdb_changes_since_last_save"], index.get("max_doc_id")]
+    return [node.info("persistence")["rdb_changes_since_last_save"], index.get("max_doc_id")]
 
 
 def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
@@ -127,10 +127,8 @@ def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
     items.sql("UPDATE items SET price = price")  # The trigger now has nothing left to change.
     node = fixture.mirror("", *DURABLE, "--notify-keyspace-events", "EAn")
     fixture.judge()
-    log = pathlib.Path(node.folder, "log/1.log")
-    until("the AOF has the digest of the maps, and then the age", lambda: b"maps" in (text := log.read_bytes()) and
-          b"mirror:m:" in text.rpartition(b"maps")[2])
     until("the AOF is written", lambda: node.info("persistence")["aof_buffer_length"] == "0")
+    logged_bytes = int(node.info("persistence")["aof_current_size"])
     listener = fixture.connect(node)
     listener.call("PSUBSCRIBE", "*")
     before = work_of(node)
@@ -143,6 +141,7 @@ def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
     items.sql("UPDATE items SET price = price")
     await_whole(node)
     assert work_of(node) == before, (work_of(node), before)
+    assert int(node.info("persistence")["aof_current_size"]) - logged_bytes < AGE_RECORDS_BYTES
     items.sql("UPDATE items SET price = price + 1 WHERE id = 7")
     await_whole(node)
     assert (event := listener.read())[-1] == b"m:7", event
@@ -150,7 +149,7 @@ def check_quiet_resets(fixture: MirrorFixture, shape: Shape) -> None:
 
 
 def test_quiet_resets(fixture: MirrorFixture) -> None:
-    """equal rows cause no keyspace event, no record in the AOF and no work for indexes"""
+    """equal rows cause no keyspace event, no row in the AOF and no work for indexes"""
     check_quiet_resets(fixture, HASHES)
 
 
