@@ -319,8 +319,10 @@ constexpr MapField kMapFields[] = {
      .allowed = "yes or no",
      .doc = "Whether a key is dropped when anybody changes its row in the store.",
      .guarded = true},
-    store_text<&StoreSource::follow_tables>(
-        "follow-tables", "The tables that a value is made from, each with its column of keys."),
+    store_text<&StoreSource::follow_tables>("follow-tables",
+                                            "The tables that a value is made from, each with its "
+                                            "column of keys, or with a path such as "
+                                            "brands.id -> products.brand."),
     {.name = "max-stale",
      .read = read_max_stale,
      .text = [](const Map& map) { return duration_text(map.store_tuning.max_stale_ms); },

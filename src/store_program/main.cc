@@ -39,7 +39,7 @@ Settings:
   --delete SQL           $1 is the key
   --follow yes|no        report the changes of PostgreSQL or SQLite (default: no)
                          with '--load none', the store does nothing else
-  --follow-tables TEXT   the tables that --load reads: 'users.id, addresses.user_id, plans'
+  --follow-tables TEXT   the tables that loads read: 'users.id, plans.id -> users.plan, rates'
   --read-only yes|no     refuse all writes (default: no)
   --key-prefix TEXT      for --check: what all keys begin with
   --mirror yes|no        for --check: estimate the rows and bytes of the table (default: no)

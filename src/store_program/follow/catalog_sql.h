@@ -1,6 +1,8 @@
 // What the queries of PostgreSQL's catalog share.
 #pragma once
 
+#include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 
@@ -49,6 +51,14 @@ inline std::string text_array(std::span<const std::string> texts) {
     for (const char c : text) array.append(c == '"' || c == '\\' ? "\\" : "").push_back(c);
     array += '"';
   }
+  return array + "}";
+}
+
+// {1,2}, for a parameter.
+inline std::string number_array(const std::set<uint32_t>& numbers) {
+  std::string array = "{";
+  for (const uint32_t number : numbers)
+    array.append(array.size() == 1 ? "" : ",").append(std::to_string(number));
   return array + "}";
 }
 

@@ -18,6 +18,11 @@ Feed::Events Feed::take_events() {
   return std::exchange(events_, {});
 }
 
+void Feed::set_plan(std::shared_ptr<const LookupPlan> plan) {
+  const MutexLock lock(mutex_);
+  events_.plan = std::move(plan);
+}
+
 void Feed::accept() {
   const MutexLock lock(mutex_);
   events_.is_accepted = must_wake_ = true;
@@ -33,7 +38,7 @@ void Feed::report(const Changes& changes) {
       queued.bytes() + changes.bytes() > kLimits.bytes_max) {
     return queued.cover_all();
   }
-  for (size_t i = 0; i < changes.count(); i++) queued.add(changes.key(i));
+  for (size_t i = 0; i < changes.count(); i++) queued.add(changes.key(i), changes.path(i));
 }
 
 void Feed::pong() {

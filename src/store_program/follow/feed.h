@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 
 #include "base/descriptor.h"
 #include "base/mutex.h"
@@ -11,10 +12,13 @@
 
 namespace cobnut::store_program {
 
+struct LookupPlan;
+
 class Feed {
  public:
   // The subscriber gets these in this order.
   struct Events {
+    std::shared_ptr<const LookupPlan> plan;  // null: it has not changed
     bool is_accepted = false;
     Changes changes;
     bool has_pong = false;
@@ -42,6 +46,7 @@ class Feed {
   bool has_left() const { return has_left_; }
 
   // The subscriber wakes for these at the next flush().
+  void set_plan(std::shared_ptr<const LookupPlan> plan);
   void accept();
   void report(const Changes& changes);
   void pong();

@@ -2,6 +2,7 @@
 
 #include "store_program/follow/fingerprint.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "store_program/follow/catalog_sql.h"
@@ -65,7 +66,8 @@ UNION ALL SELECT 'rule', ev_class, oid, xmin::text, '', '' FROM pg_rewrite
 constexpr char kFilePropertiesSql[] = R"(
 UNION ALL SELECT 'file', oid, 0, CASE
     WHEN relispartition AND (SELECT pubviaroot FROM publication) THEN relfilenode
-    WHEN oid NOT IN (SELECT prrelid FROM listed) THEN file END::text, '', file::text
+    WHEN oid NOT IN (SELECT prrelid FROM listed) THEN file END::text, relfilenode::text,
+    file::text
   FROM classes, coalesce(nullif(reltoastrelid, 0), relfilenode) file)";
 
 // Composite types have columns too. Partitions and child tables cannot alter what they inherit.
@@ -115,6 +117,26 @@ constexpr char kPlanOnceSql[] =
     "SELECT set_config('plan_cache_mode', 'force_generic_plan', true),"
     " set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)";
 
+// The catalog knows the columns that a view reads, unless it takes a whole row (`varattno 0`) or
+// calls a function. A policy may do so too. The row type of a table may also be in use elsewhere.
+constexpr char kReadColumnsSql[] = R"(,
+rules AS (SELECT oid, ev_action FROM pg_rewrite WHERE ev_class IN (TABLE named) AND ev_type = '1'),
+uses AS (
+  SELECT refclassid, refobjid, refobjsubid FROM pg_depend
+    WHERE classid = 'pg_rewrite'::regclass AND objid = ANY(ARRAY(SELECT oid FROM rules)))
+SELECT c.oid, attnum, attname,
+    ('pg_class'::regclass::oid, c.oid, attnum::int) IN (TABLE uses)
+  FROM pg_class c JOIN pg_type t ON t.oid = reltype JOIN pg_attribute ON attrelid = c.oid
+  WHERE c.oid = ANY(ARRAY(TABLE named)) AND relkind IN ('r', 'p') AND attnum > 0
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_type'::regclass
+      AND refobjid IN (t.oid, typarray) AND deptype = 'n')
+    AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid IN (TABLE named))
+    AND NOT EXISTS (SELECT FROM rules WHERE ev_action::text LIKE '%:varattno 0 %')
+    AND NOT EXISTS (SELECT FROM uses
+      WHERE refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)))";
+
+bool is_of_publication(Bytes kind) { return kind == "publication" || kind.starts_with("listed "); }
+
 }  // namespace
 
 MaybeFailure Fingerprint::take(std::span<const std::string> names, bool has_own_sql,
@@ -129,6 +151,47 @@ MaybeFailure Fingerprint::take(std::span<const std::string> names, bool has_own_
       (connection_.cell(citus) ? kCitusPropertiesSql : kNoCitusPropertiesSql) + ") ";
   parameters_ = {text_array(names), has_own_sql ? "t" : "f"};
   return read_properties(deadline_ms);
+}
+
+MaybeFailure Fingerprint::find_read_columns(const UsedColumns& used, int64_t deadline_ms) {
+  const size_t reply = connection_.send_once(kWithTreeSql + kReadColumnsSql, {parameters_[0]});
+  if (auto failure = connection_.finish(deadline_ms)) return failure;
+  for (int row = 0; row < connection_.rows(reply); row++) {
+    const auto cell = [&](int column) { return connection_.text(reply, row, column); };
+    const uint32_t oid = parse_uint(cell(0)).value_or(0);
+    if (used.contains({oid, ""})) continue;
+    std::set<std::string>& numbers = read_columns_[oid];
+    if (cell(3) == "t" || used.contains({oid, cell(2)})) numbers.insert(cell(1));
+  }
+  // If a column was renamed meanwhile, these numbers do not belong to the properties.
+  prepare_checks(connection_);
+  const size_t check = send_check();
+  if (auto failure = connection_.finish(deadline_ms)) return failure;
+  if (has_changed(check)) read_columns_.clear();
+  return {};
+}
+
+bool Fingerprint::is_unread_column(const Subject& subject) const {
+  const auto read = read_columns_.find(subject.oid);
+  return subject.kind == "column" && read != read_columns_.end() &&
+         !read->second.contains(subject.part);
+}
+
+std::string Fingerprint::publication() const {
+  std::string text;
+  for (const auto& [subject, property] : properties_) {
+    if (is_of_publication(subject.kind))
+      text += to_text(subject.oid) + ":" + property.meaning + " ";
+  }
+  return text;
+}
+
+// The meaning is the xmax of the catalog's row, or ends with it.
+bool Fingerprint::is_publication_in_doubt() const {
+  return std::ranges::any_of(properties_, [](const auto& each) {
+    const std::string& meaning = each.second.meaning;
+    return is_of_publication(each.first.kind) && meaning != "0" && !meaning.ends_with(",0)");
+  });
 }
 
 MaybeFailure Fingerprint::check_distribution() const {
@@ -152,7 +215,7 @@ MaybeFailure Fingerprint::renew(int64_t deadline_ms, std::set<uint32_t>& new_tab
   if (auto failure = read_properties(deadline_ms)) return failure;
   if (!keeps(old)) return altered_table();
   for (const auto& [subject, property] : properties_) {
-    if (old.contains(subject) || subject.kind == "label") continue;
+    if (old.contains(subject) || subject.kind == "label" || is_unread_column(subject)) continue;
     const bool is_of_table =
         subject.kind == "table" || subject.kind == "file" || subject.kind == "parent";
     if (!is_of_table || old.contains({"table", subject.oid, "0"})) return altered_table();
@@ -180,13 +243,17 @@ MaybeFailure Fingerprint::read_properties(int64_t deadline_ms) {
 bool Fingerprint::keeps(const Properties& old) const {
   bool has_new_version = false, has_new_file = false;
   for (const auto& [subject, before] : old) {
+    if (is_unread_column(subject)) continue;
     const auto now = properties_.find(subject);
-    if (now == properties_.end() || now->second.meaning != before.meaning) return false;
+    if (now == properties_.end()) return false;
+    const bool is_file = subject.kind == "file";
     const bool is_renewed = now->second.version != before.version;
     const bool is_explained = now->second.harmless != before.harmless;
-    if (is_renewed && !is_explained) return false;
-    has_new_version |= is_renewed;
-    has_new_file |= subject.kind == "file" && is_explained;
+    if (is_file && !is_renewed) continue;  // a new column may bring a TOAST table without a rewrite
+    if (now->second.meaning != before.meaning) return false;
+    if (!is_file && is_renewed && !is_explained) return false;
+    has_new_version |= !is_file && is_renewed;
+    has_new_file |= is_file && is_explained;
   }
   return !has_new_version || !has_new_file;
 }

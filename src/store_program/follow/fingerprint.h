@@ -21,6 +21,15 @@ class Fingerprint {
 
   // Call it once, before all else. `names` are as SQL spells them.
   MaybeFailure take(std::span<const std::string> names, bool has_own_sql, int64_t deadline_ms);
+  // Lets renew() pass over the columns that loads do not read. `used` has the columns that the map
+  // itself names, and an empty name stands for all. REQUIRES: the map has no SQL of its own.
+  using UsedColumns = std::set<std::pair<uint32_t, std::string>>;  // with the OID of their table
+  MaybeFailure find_read_columns(const UsedColumns& used, int64_t deadline_ms);
+
+  // It differs if the tables may have been out of the publication for a while.
+  std::string publication() const;
+  // Whether a transaction that is not visible, or was rolled back, has altered the publication.
+  bool is_publication_in_doubt() const;
   // Fails if Citus keeps the rows of a table in shards.
   MaybeFailure check_distribution() const;
 
@@ -49,6 +58,7 @@ class Fingerprint {
   using Properties = std::map<Subject, Property>;
 
   MaybeFailure read_properties(int64_t deadline_ms);
+  bool is_unread_column(const Subject& subject) const;
   bool keeps(const Properties& old) const;
 
   PostgresConnection& connection_;
@@ -56,6 +66,8 @@ class Fingerprint {
   PostgresConnection::Texts parameters_;
   Properties properties_;
   std::string hash_;
+  // The numbers of the columns that loads read, by OID. In other tables they may read any column.
+  std::map<uint32_t, std::set<std::string>> read_columns_;
 };
 
 }  // namespace cobnut::store_program

@@ -3,6 +3,7 @@
 #include "store_program/follow/followed_tables.h"
 
 #include "store_program/follow/catalog_sql.h"
+#include "store_program/follow/foreign_keys.h"
 #include "store_program/follow/prerequisites.h"
 #include "store_program/sql/primary_key.h"
 
@@ -11,9 +12,9 @@ namespace {
 
 constexpr int kCatalogLockWaitMs = 5;  // the other maps of the stream wait too (P7)
 
-// name, columns -> its kind, if the relation exists and has the columns.
+// name, columns -> its kind and OID, if the relation exists and has the columns.
 std::string relation_kind_sql() {
-  return "SELECT relkind FROM pg_class c WHERE c.oid = " + relation_sql("$1") +
+  return "SELECT relkind, oid FROM pg_class c WHERE c.oid = " + relation_sql("$1") +
          " AND $2::text[] <@ ARRAY(SELECT attname::text FROM pg_attribute"
          " WHERE attrelid = c.oid AND attnum > 0)";
 }
@@ -24,7 +25,8 @@ constexpr char kPrimaryKeySql[] =
 
 // A domain has the output function of its base type.
 constexpr char kKeyColumnSql[] =
-    "SELECT proname, attgenerated <> '' FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
+    "SELECT proname, attgenerated <> '', format_type(atttypid, -1)"
+    " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid"
     " JOIN pg_proc p ON p.oid = typoutput WHERE attrelid = to_regclass($1) AND attname = $2";
 
 // The OIDs of PostgreSQL's own relations are below 16384.
@@ -66,28 +68,55 @@ MaybeFailure FollowedTables::inspect(int64_t deadline_ms, std::vector<std::strin
   if (auto failure = check_server(connection_, deadline_ms, missing_sql)) return failure;
   if (auto failure = add_table_of_map()) return failure;
   for (const TableListItem& item : *items) {
-    if (auto failure = add_listed_table(item)) return failure;
+    if (auto failure = item.target ? add_path(item) : add_listed_table(item)) return failure;
   }
+  if (wrong_path_) return find_read_tables() ? wrong_path_ : with_advice(*wrong_path_);
   // The next steps fail while grants are missing, but one script should have all statements.
   MaybeFailure obstacle;
-  if (settings_.is_check) obstacle = check_tables(connection_, deadline_ms, tables_, missing_sql);
+  if (settings_.is_check) obstacle = check_needs(missing_sql);
   if (auto failure = find_read_tables()) return obstacle ? obstacle : failure;
   if (auto failure = take_fingerprint()) return failure;
-  for (const TableAndKey& table : tables_) {
-    if (auto failure = add_relations(table)) return failure;
-  }
+  if (auto failure = add_all_relations()) return failure;
   std::string names;
   for (const auto& [oid, name] : unfollowed_) names += (names.empty() ? "" : ", ") + name;
   if (!names.empty())
-    return misconfigured("loads read tables that follow-tables must name: " + names);
-  if (tables_.empty()) return misconfigured("follow needs follow-tables, or a table");
-  if (!settings_.is_check) obstacle = check_tables(connection_, deadline_ms, tables_, missing_sql);
+    return with_advice(misconfigured("loads read tables that follow-tables must name: " + names));
+  if (list_.tables.empty()) return misconfigured("follow needs follow-tables, or a table");
+  if (!settings_.is_check) obstacle = check_needs(missing_sql);
   if (obstacle) return obstacle;
-  if (auto failure =
-          settings_.is_check ? warn_of_tables(connection_, deadline_ms, tables_) : MaybeFailure())
-    return failure;
+  if (auto failure = plan_paths(missing_sql.empty())) return failure;
+  if (auto failure = settings_.is_check ? warn() : find_read_columns()) return failure;
   connection_.send_commit();
   return finish();
+}
+
+std::set<uint32_t> FollowedTables::named_oids() const {
+  std::set<uint32_t> oids = {oid_of_map_};
+  for (const TableAndKey& each : list_.tables) oids.insert(each.oid);
+  return oids;
+}
+
+MaybeFailure FollowedTables::check_needs(std::vector<std::string>& missing_sql) {
+  if (auto failure = check_tables(connection_, call_deadline_ms_, list_.tables, missing_sql))
+    return failure;
+  return check_lookup_tables(connection_, call_deadline_ms_, list_, settings_.is_check,
+                             missing_sql);
+}
+
+MaybeFailure FollowedTables::with_advice(Failure mistake) {
+  std::set<uint32_t> others = wrong_path_oids_;
+  for (const auto& [oid, name] : unfollowed_) others.insert(oid);
+  ForeignKeys foreign_keys;
+  if (!foreign_keys.read(connection_, call_deadline_ms_, list_, others))
+    mistake.text += foreign_keys.advice();
+  return mistake;
+}
+
+MaybeFailure FollowedTables::warn() {
+  ForeignKeys foreign_keys;
+  if (auto failure = foreign_keys.read(connection_, call_deadline_ms_, list_, {})) return failure;
+  foreign_keys.warn();
+  return warn_of_tables(connection_, call_deadline_ms_, list_.tables);
 }
 
 void FollowedTables::begin() {
@@ -109,6 +138,7 @@ MaybeFailure FollowedTables::add_table_of_map() {
       kPrimaryKeySql + relation_sql("$1") + " ORDER BY array_position(conkey, attnum)", {name});
   if (auto failure = finish()) return failure;
   if (connection_.rows(kind) == 0) return misconfigured("there is no table " + name);
+  oid_of_map_ = parse_uint(connection_.text(kind, 0, 1)).value_or(0);
   if (key_columns_.empty()) {
     for (int row = 0; row < connection_.rows(primary); row++)
       key_columns_.push_back(connection_.text(primary, row));
@@ -116,7 +146,7 @@ MaybeFailure FollowedTables::add_table_of_map() {
       return misconfigured(settled.error());
   }
   if (!is_own && (connection_.cell(kind) != "v" || !settings_.loads))
-    tables_.push_back({settings_.table, key_columns_});
+    list_.tables.push_back({settings_.table, key_columns_, oid_of_map_});
   return {};
 }
 
@@ -127,7 +157,8 @@ MaybeFailure FollowedTables::add_listed_table(const TableListItem& item) {
     const size_t kind = connection_.send_once(
         relation_kind_sql(), {qualified_name(reading.table), text_array(reading.key)});
     if (auto failure = finish()) return failure;
-    if (connection_.rows(kind) > 0) found.push_back(reading);
+    if (connection_.rows(kind) == 0) continue;
+    found.emplace_back(reading).oid = parse_uint(connection_.text(kind, 0, 1)).value_or(0);
   }
   if (found.empty()) return misconfigured(subject + " names a table or column that does not exist");
   if (found.size() > 1) {
@@ -139,8 +170,50 @@ MaybeFailure FollowedTables::add_listed_table(const TableListItem& item) {
     return misconfigured(subject + " must name as many columns as the key has, which is " +
                          to_text(wanted));
   }
-  tables_.push_back(found[0]);
+  list_.tables.push_back(found[0]);
   return {};
+}
+
+// A wrong path is only noted, because the advice needs the rest of the list.
+MaybeFailure FollowedTables::add_path(const TableListItem& item) {
+  TableAndKey ends[] = {item.readings[0], *item.target};
+  std::string mistake;
+  for (TableAndKey& end : ends) {
+    const std::string name = qualified_name(end.table);
+    const size_t table = connection_.send_once(relation_kind_sql(), {name, "{}"});
+    const size_t columns = connection_.send_once(relation_kind_sql(), {name, text_array(end.key)});
+    if (auto failure = finish()) return failure;
+    if (connection_.rows(table) > 0)
+      end.oid = parse_uint(connection_.text(table, 0, 1)).value_or(0);
+    if (connection_.rows(columns) > 0 || !mistake.empty()) continue;
+    mistake =
+        end.oid == 0 ? "table " + as_list_text({end.table, {}}) : "column " + as_list_text(end);
+  }
+  if (mistake.empty()) {
+    list_.targets[list_.tables.size()] = ends[1];
+    list_.tables.push_back(ends[0]);
+    return {};
+  }
+  wrong_path_oids_.insert({ends[0].oid, ends[1].oid});
+  if (!wrong_path_) {
+    wrong_path_ = misconfigured(in_quotes(item.text) + " in follow-tables names the " + mistake +
+                                ", which does not exist");
+  }
+  return {};
+}
+
+// PostgreSQL parses each lookup, and so finds columns that cannot be compared.
+MaybeFailure FollowedTables::plan_paths(bool has_grants) {
+  Result<LookupPlan> plan = plan_lookups(list_, keys_);
+  if (!plan) return with_advice(misconfigured(plan.error()));
+  lookup_plan_ = std::move(*plan);
+  if (!has_grants || lookup_plan_.queries.empty()) return {};
+  for (const auto& [path, queries] : lookup_plan_.queries) {
+    for (const LookupPlan::Query& query : queries) connection_.send_description(query.sql);
+  }
+  const MaybeFailure failure = finish();
+  if (!failure || failure->cause != Failure::kFailed) return failure;
+  return misconfigured("a path in follow-tables cannot be looked up: " + failure->text);
 }
 
 // Parsing locks each relation that a statement reads, also through views and policies. Planning
@@ -164,30 +237,41 @@ MaybeFailure FollowedTables::find_read_tables() {
   return {};
 }
 
+MaybeFailure FollowedTables::add_all_relations() {
+  relations_.clear();
+  keys_.clear();
+  for (size_t i = 0; i < list_.tables.size(); i++) {
+    const PathId path = list_.targets.contains(i) ? path_id_of(i) : kNoPath;
+    if (auto failure = add_relations(list_.tables[i], path)) return failure;
+  }
+  return {};
+}
+
 // With publish_via_partition_root, the rows of a partition arrive as those of an ancestor.
-MaybeFailure FollowedTables::add_relations(const TableAndKey& followed) {
+MaybeFailure FollowedTables::add_relations(const TableAndKey& followed, PathId path) {
   const std::string table = qualified_name(followed.table);
-  PublishedKey columns;
+  PublishedKey& key = keys_.emplace_back(PublishedKey{{}, path});
   for (const std::string& name : followed.key) {
     const size_t type = connection_.send_once(kKeyColumnSql, {table, name});
     if (auto failure = finish()) return failure;
     const std::string subject = "the key column " + in_quotes(name) + " of " + table;
     if (connection_.rows(type) == 0) return misconfigured(subject + " does not exist");
-    const auto spelling = spelling_of(connection_.text(type));
+    const bool is_label = path != kNoPath && connection_.text(type) == "enum_out";
+    const auto spelling = is_label ? PublishedColumn::kSame : spelling_of(connection_.text(type));
     if (!spelling)
       return misconfigured(subject +
                            " must hold integers, decimals, dates, times, UUIDs, bytes or text");
     if (connection_.text(type, 0, 1) == "t") {
       return misconfigured(subject + " is generated, so PostgreSQL does not publish it");
     }
-    columns.push_back({name, *spelling});
+    key.columns.push_back({name, *spelling, connection_.text(type, 0, 2)});
   }
   const size_t members =
       connection_.send_once(std::string(kWithTreeSql) + kTreeMembersSql, {text_array({&table, 1})});
   if (auto failure = finish()) return failure;
   for (int row = 0; row < connection_.rows(members); row++) {
     const uint32_t oid = parse_uint(connection_.text(members, row)).value_or(0);
-    relations_[oid].keys.push_back(columns);
+    relations_[oid].keys.push_back(key);
     relations_[oid].has_rows = connection_.text(members, row, 2) == "t";
     if (connection_.text(members, row, 1) == "t") unfollowed_.erase(oid);
   }
@@ -197,11 +281,26 @@ MaybeFailure FollowedTables::add_relations(const TableAndKey& followed) {
 // ---- The fingerprint
 
 MaybeFailure FollowedTables::take_fingerprint() {
-  for (const TableAndKey& each : tables_) watched_.push_back(qualified_name(each.table));
+  for (const TableAndKey& each : list_.tables) watched_.push_back(qualified_name(each.table));
   const size_t standbys = connection_.send(kStandbyNamesSql);
   if (auto failure = finish()) return failure;
   if (auto failure = check_standby_names(connection_.text(standbys))) return failure;
   return fingerprint_.take(watched_, !settings_.load_sql.empty(), call_deadline_ms_);
+}
+
+// The user's SQL may read any column, and so may an application that sets the values itself.
+MaybeFailure FollowedTables::find_read_columns() {
+  if (!settings_.loads || !settings_.load_sql.empty()) return {};
+  Fingerprint::UsedColumns used;
+  const auto add = [&](uint32_t oid, const std::vector<std::string>& names) {
+    for (const std::string& name : names) used.emplace(oid, name);
+  };
+  for (const TableAndKey& each : list_.tables) add(each.oid, each.key);
+  for (const auto& [path, target] : list_.targets) add(target.oid, target.key);
+  const ColumnNames& columns = settings_.columns;
+  add(oid_of_map_, columns.fields.empty() ? std::vector{columns.value} : columns.fields);
+  if (!columns.expiry.empty()) add(oid_of_map_, {columns.expiry});
+  return fingerprint_.find_read_columns(used, call_deadline_ms_);
 }
 
 MaybeFailure FollowedTables::review(int64_t deadline_ms, const PgoutputReader& reader) {
@@ -215,19 +314,15 @@ MaybeFailure FollowedTables::review(int64_t deadline_ms, const PgoutputReader& r
 }
 
 MaybeFailure FollowedTables::add_empty_tables(const std::set<uint32_t>& oids) {
-  std::vector<std::string> texts(oids.size()), missing_sql;
-  std::ranges::transform(oids, texts.begin(), [](uint32_t oid) { return to_text(oid); });
+  std::vector<std::string> missing_sql;
   begin();
-  const size_t unused = connection_.send_once(kUnusedTablesSql, {text_array(texts)});
+  const size_t unused = connection_.send_once(kUnusedTablesSql, {number_array(oids)});
   if (auto failure = finish()) return failure;
   if (connection_.text(unused) != to_text(oids.size())) return altered_table();
-  if (auto failure = check_tables(connection_, call_deadline_ms_, tables_, missing_sql))
+  if (auto failure = check_tables(connection_, call_deadline_ms_, list_.tables, missing_sql))
     return failure->cause == Failure::kMisconfigured ? altered_table() : *failure;
   if (!missing_sql.empty()) return altered_table();
-  relations_.clear();
-  for (const TableAndKey& table : tables_) {
-    if (auto failure = add_relations(table)) return failure;
-  }
+  if (auto failure = add_all_relations()) return failure;
   connection_.send_commit();
   return finish();
 }

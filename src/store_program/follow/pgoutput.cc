@@ -11,11 +11,10 @@ namespace {
 
 // Each unreported transaction occupies a session of PostgreSQL, or has only just committed.
 constexpr size_t kBufferedTransactionsMax = 100'000;
-constexpr size_t kSeenRelationsMax = 200'000;     // dropped ones count too
-constexpr size_t kPushedKeyBytesMax = 64 * 1024;  // a longer key covers all keys
+constexpr size_t kSeenRelationsMax = 200'000;  // dropped ones count too
 
 // Returns false if the text is malformed.
-bool append_key_part(std::string& key, Bytes text, PublishedColumn::Spelling spelling) {
+bool append_spelled(std::string& key, Bytes text, PublishedColumn::Spelling spelling) {
   if (spelling == PublishedColumn::kDecimal || spelling == PublishedColumn::kZonedTime) {
     const bool is_decimal = spelling == PublishedColumn::kDecimal;
     key += KeyForm{is_decimal ? KeyForm::kDecimal : KeyForm::kZonedDateTime}.key_of(text);
@@ -32,6 +31,17 @@ bool append_key_part(std::string& key, Bytes text, PublishedColumn::Spelling spe
 }
 
 }  // namespace
+
+KeyPartOutcome append_key_part(std::string& key, Bytes text, PublishedColumn::Spelling spelling,
+                               bool is_last) {
+  const size_t begin = key.size();
+  if (!append_spelled(key, text, spelling)) return KeyPartOutcome::kMalformed;
+  if (is_last) return KeyPartOutcome::kAdded;
+  const bool is_time = spelling >= PublishedColumn::kTime;
+  if (!is_time && key.find(kKeySeparator, begin) != Bytes::npos) return KeyPartOutcome::kNoKey;
+  key += kKeySeparator;
+  return KeyPartOutcome::kAdded;
+}
 
 // ---- Followers
 
@@ -53,8 +63,8 @@ void PgoutputReader::forget(FollowerId id) {
 void PgoutputReader::add_layouts(FollowerId id, const FollowedRelation& followed,
                                  Relation& relation) {
   for (const PublishedKey& key : followed.keys) {
-    KeyLayout& layout = relation.layouts.emplace_back(KeyLayout{id, {}});
-    for (const auto& [name, spelling] : key) {
+    KeyLayout& layout = relation.layouts.emplace_back(KeyLayout{id, key.path, {}});
+    for (const auto& [name, spelling, type] : key.columns) {
       const size_t position = std::ranges::find(relation.columns, name) - relation.columns.begin();
       layout.parts.push_back({position, spelling});
     }
@@ -168,7 +178,8 @@ void PgoutputReader::read_relation(WireReader& in) {
     if (followed == follower.followed.end()) continue;
     add_layouts(id, followed->second, relation);
     for (const PublishedKey& key : followed->second.keys) {
-      follower.has_missed_keys |= followed->second.has_rows && std::ranges::any_of(key, is_missing);
+      follower.has_missed_keys |=
+          followed->second.has_rows && std::ranges::any_of(key.columns, is_missing);
     }
   }
 }
@@ -215,32 +226,35 @@ void PgoutputReader::read_marker(WireReader& in) {
   markers_.erase(std::string(in.bytes(in.number(4))));
 }
 
-// A row has no key if a part is NULL, or if a part before the last one contains the separator.
-// Returns false if the key is unknown or exceeds a limit.
+// A row has no key if a part is NULL. Returns false if the key is unknown or exceeds a limit.
 bool PgoutputReader::add_key(const KeyLayout& layout, const Tuple& tuple, Changes& changes) {
   if (changes.covers_all()) return true;
   if (layout.parts.empty()) return false;
   key_.clear();
   for (const KeyPart& part : layout.parts) {
-    const size_t at = part.position, begin = key_.size();
+    const size_t at = part.position;
     if (at >= tuple.size()) return false;
     if (tuple[at].kind == 'n') return true;
     const Cell& cell = tuple[at].kind == 'u' && at < old_.size() ? old_[at] : tuple[at];
     Bytes text = cell.text;
-    if (cell.kind != 't' || !convert(text) || !append_key_part(key_, text, part.spelling))
-      return false;
-    if (&part == &layout.parts.back()) break;
-    const bool is_time = part.spelling >= PublishedColumn::kTime;
-    if (!is_time && key_.find(kKeySeparator, begin) != Bytes::npos) return true;
-    key_ += kKeySeparator;
+    if (cell.kind != 't' || !convert(text)) return false;
+    if (layout.path != kNoPath) {
+      key_.append(text).push_back(kValueEnd);
+      continue;
+    }
+    const KeyPartOutcome outcome =
+        append_key_part(key_, text, part.spelling, &part == &layout.parts.back());
+    if (outcome != KeyPartOutcome::kAdded) return outcome == KeyPartOutcome::kNoKey;
   }
-  if (changes.count() > 0 && changes.key(changes.count() - 1) == key_) return true;
+  if (const size_t count = changes.count();
+      count > 0 && changes.key(count - 1) == key_ && changes.path(count - 1) == layout.path)
+    return true;
   Follower& follower = followers_.at(layout.follower);
   if (key_.size() > kPushedKeyBytesMax || follower.buffered_keys == limits_.keys_max ||
       follower.buffered_bytes + key_.size() > limits_.bytes_max) {
     return false;
   }
-  changes.add(key_);
+  changes.add(key_, layout.path);
   follower.buffered_keys++;
   follower.buffered_bytes += key_.size();
   return true;

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -22,15 +23,27 @@ struct PublishedColumn {
   enum Spelling : uint8_t { kSame, kPadded, kHex, kDecimal, kTime, kZonedTime };
   std::string name;
   Spelling spelling = kSame;
+  std::string type_sql = {};
 };
 // The columns in which a row names a key. Without any, a change of the row covers all keys.
-using PublishedKey = std::vector<PublishedColumn>;
+struct PublishedKey {
+  std::vector<PublishedColumn> columns;
+  PathId path = kNoPath;  // with a path, the columns have the values for its lookup
+};
 struct FollowedRelation {
   std::vector<PublishedKey> keys;
   bool has_rows = false;  // it is not partitioned, so its replica identity counts
 };
 using FollowedRelations = std::map<uint32_t, FollowedRelation>;  // by OID
 using FollowerId = uint64_t;
+
+constexpr size_t kPushedKeyBytesMax = 64 * 1024;  // a longer key covers all keys
+
+// Appends PostgreSQL's text of one column to a key. A row has no key if a part before the last one
+// contains the separator.
+enum class KeyPartOutcome : uint8_t { kAdded, kNoKey, kMalformed };
+KeyPartOutcome append_key_part(std::string& key, Bytes text, PublishedColumn::Spelling spelling,
+                               bool is_last);
 
 // It parses each message once, for any number of followers.
 class PgoutputReader {
@@ -45,8 +58,11 @@ class PgoutputReader {
   // The follower gets the changes of these relations from the next message on.
   void follow(FollowerId id, const FollowedRelations& followed);
   void forget(FollowerId id);
-  // Whether one of its tables has changed while the replica identity lacked the key.
-  bool has_missed_keys(FollowerId id) const { return followers_.at(id).has_missed_keys; }
+  // Whether one of its tables has changed while the replica identity lacked the key, since the last
+  // call.
+  bool take_missed_keys(FollowerId id) {
+    return std::exchange(followers_.at(id).has_missed_keys, false);
+  }
   // Whether any change of the relation has been read.
   bool has_seen(uint32_t oid) const { return relations_.contains(oid); }
 
@@ -77,6 +93,7 @@ class PgoutputReader {
   };
   struct KeyLayout {
     FollowerId follower;
+    PathId path;
     std::vector<KeyPart> parts;
   };
   // PostgreSQL describes a relation only once, so the reader keeps it for later followers.

@@ -36,7 +36,7 @@ std::string row_of(const std::string& part) {
 }
 
 FollowedRelations followed() {
-  const PublishedKey key = {{"a", PublishedColumn::kPadded}, {"b", PublishedColumn::kHex}};
+  const PublishedKey key = {{{"a", PublishedColumn::kPadded}, {"b", PublishedColumn::kHex}}};
   return {{kRelation, {.keys = {key}, .has_rows = true}}};
 }
 
@@ -98,6 +98,29 @@ void check_damaged_messages(Bytes text) {
   }
 }
 
+void check_table_list(Bytes text) {
+  auto items = parse_table_list(text);
+  if (!items) return;
+  for (const TableListItem& item : *items) {
+    ASSERT(!item.readings.at(0).table.empty());
+    if (!item.target) continue;
+    ASSERT(item.readings.size() == 1 && !item.target->table.empty() && !item.target->key.empty());
+    ASSERT(item.target->key.size() == item.readings[0].key.size());
+  }
+}
+
+// A proposed path is read as it was meant, whatever its names are.
+void check_path_of_name(const std::string& name) {
+  if (name.empty()) return;
+  for (const TableAndKey& end : {TableAndKey{{name}, {name}}, {{name, name}, {name, "b"}}}) {
+    const std::string side = as_list_text(end);
+    auto items = parse_table_list(side + ", " + side + " -> " + side + ", a");
+    ASSERT(items.ok() && items->size() == 3 && (*items)[1].target);
+    for (const TableAndKey& read : {(*items)[1].readings[0], *(*items)[1].target})
+      ASSERT(read.table == end.table && read.key == end.key);
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -111,10 +134,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto snapshot = parse_snapshot(to_text(xid) + ":" + to_text(xid + 3) + ":" + to_text(xid) +
                                        "," + to_text(xid + 2));
   for (int i = -1; i < 5; i++) ASSERT(snapshot->shows(xid + i) == (i == -1 || i == 1));
-  for (int i = -1; i < 5; i++) ASSERT(snapshot->has_passed(xid + i) == (i == -1));
 
-  if (auto items = parse_table_list(text)) {
-    for (const TableListItem& item : *items) ASSERT(!item.readings.at(0).table.empty());
-  }
+  check_table_list(text);
+  check_table_list("a.b, c." + std::string(text) + " -> d.e");
+  check_path_of_name(std::string(text));
   return 0;
 }

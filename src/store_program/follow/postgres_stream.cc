@@ -1,5 +1,5 @@
 // PostgreSQL's stream of changes, whose thread serves all subscribers of one address. README.md has
-// the rules P1 to P8.
+// the rules P1 to P9.
 #ifdef COBNUT_HAS_POSTGRES
 
 #include <algorithm>
@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "store_program/follow/followed_tables.h"
+#include "store_program/follow/open_transactions.h"
 #include "store_program/follow/prerequisites.h"
 #include "store_program/follow/replication_connection.h"
 #include "store_program/follow/shared_stream.h"
@@ -24,13 +25,14 @@ constexpr uint64_t kBurstFramesMin = 12, kFloodFramesMin = 64;
 constexpr int64_t kBurstGatherUs = 400, kFloodGatherUs = 2'000;
 // The pause between two snapshots doubles while a transaction stays invisible.
 constexpr int64_t kSnapshotPauseUsMin = 100, kSnapshotPauseUsMax = 10'000;
-constexpr int64_t kAbandonMsMax = 200;
+constexpr int64_t kAbandonMsMax = 1'000;
 constexpr int64_t kLockedPauseMs = 100;    // before a locked table is inspected again
 constexpr int64_t kCancelGraceMs = 1'000;  // for the error of a statement that has timed out
 // A connection is renewed this long after its last wide message, and at most once in each pause.
 constexpr int64_t kRenewalDelayMs = 2'000, kRenewalPauseMs = 30'000, kRenewalMsMax = 2'000;
 constexpr size_t kAwaitedMarkersMax = 100'000;
 constexpr Bytes kLockTimeoutSqlstate = "55P03";
+constexpr Bytes kAwaitedBySlot = "each open transaction that has written, in any database";
 
 // Our commits flush the WAL, and wait for no standby.
 constexpr char kCommitLocallySql[] = "SELECT set_config('synchronous_commit', 'local', true)";
@@ -64,34 +66,60 @@ class PostgresStream {
   }
 
  private:
+  // A member goes through these at its start, and again after each harmful change of the schema.
   enum class Phase : uint8_t {
     kNew,
     kAwaitsEarlier,  // P2
     kAwaitsMarker,   // P8
-    kAccepted,
+    kFollows,
   };
   struct Member {
     std::shared_ptr<Feed> feed;
     std::unique_ptr<FollowedTables> tables;
     Phase phase = Phase::kNew;
+    bool is_accepted = false;
+    int64_t deadline_ms = 0;    // until it follows
     int64_t inspect_at_ms = 0;  // while it is new
-    uint32_t xid = 0;           // while it awaits earlier transactions
-    bool wants_marker = false;
-    std::string marker;  // that has been sent for it
+
+    // The reader has had all rows of these tables, except those of the `earlier` transactions. That
+    // holds while the publication stays as it is.
+    std::set<uint32_t> read_tables, earlier;
+    std::string publication;
+
+    bool has_ping = false;
+    std::string marker;         // that has been sent for it
+    bool answers_ping = false;  // the marker is younger than the PING
     MaybeFailure failure;
+
+    bool wants_marker() const {
+      return marker.empty() &&
+             (phase == Phase::kAwaitsMarker || (phase == Phase::kFollows && has_ping));
+    }
   };
 
   static Failure another_server() {
     return unavailable("the address leads to a server that does not have the stream's slot");
   }
 
-  static Failure not_ready(const Settings& settings, Phase phase) {
-    const char* awaited = phase == Phase::kNew ? "a lock on a table"
-                          : phase == Phase::kAwaitsEarlier
-                              ? "each open transaction that has written"
-                              : "the database to send earlier changes";
+  static Failure not_ready(const Settings& settings, Bytes awaited, Bytes writer = "") {
     return unavailable("the stream was not ready within " + to_text(settings.timeout_ms) +
-                       " ms; it waits for " + awaited);
+                       " ms; it waits for " + std::string(awaited) +
+                       (writer.empty() ? "" : "; the oldest transaction: " + std::string(writer)));
+  }
+
+  Failure not_ready(const Member& member) {
+    const Settings& settings = member.feed->settings();
+    if (member.phase == Phase::kAwaitsEarlier) {
+      return not_ready(settings, "each open transaction that has written to a followed table",
+                       describe_oldest_writer(queries_, next_deadline_ms(), member.earlier));
+    }
+    // A member that was never inspected has waited for the slot.
+    if (member.tables == nullptr) return not_ready(settings, kAwaitedBySlot);
+    if (member.phase != Phase::kNew)
+      return not_ready(settings, "the database to send earlier changes");
+    return not_ready(
+        settings, "a lock on a table",
+        describe_oldest_locker(queries_, next_deadline_ms(), member.tables->named_oids()));
   }
 
   int64_t next_deadline_ms() const { return monotonic_clock_ms() + settings_.timeout_ms; }
@@ -102,7 +130,12 @@ class PostgresStream {
   }
 
   bool wants_marker() const {
-    return std::ranges::any_of(members_, [](const auto& each) { return each.second.wants_marker; });
+    return std::ranges::any_of(members_,
+                               [](const auto& each) { return each.second.wants_marker(); });
+  }
+
+  bool has_accepted_member() const {
+    return std::ranges::any_of(members_, [](const auto& each) { return each.second.is_accepted; });
   }
 
   bool needs_snapshot() const { return reader_.has_commits() || has_member(Phase::kAwaitsEarlier); }
@@ -121,19 +154,52 @@ class PostgresStream {
     Member& member = next->second;
     if (MaybeFailure failure = inspect(member)) {
       member.inspect_at_ms = monotonic_clock_ms() + kLockedPauseMs;
-      if (queries_.sqlstate() != kLockTimeoutSqlstate) member.failure = failure;
+      if (queries_.sqlstate() != kLockTimeoutSqlstate) {
+        member.failure = failure;
+        if (member.is_accepted) member.failure->text = altered_table().text + "; " + failure->text;
+      }
       return can_roll_back() ? MaybeFailure() : failure;
     }
     if (auto failure = slot_ ? MaybeFailure() : start()) return failure;
-    // P2: each transaction of which the reader has skipped a row has an earlier xid.
-    reader_.follow(next->first, member.tables->relations());
-    queries_.send(kCommitLocallySql);
-    const size_t taken = queries_.send("SELECT pg_current_xact_id()");
-    if (auto failure = queries_.finish(next_deadline_ms())) return failure;
-    member.xid = parse_uint(queries_.text(taken)).value_or(0);
+    return await_earlier(next->first, member);
+  }
+
+  // P2. An altered publication silences the stream before it is visible, and may lock nothing.
+  MaybeFailure await_earlier(FollowerId id, Member& member) {
+    const Fingerprint& fingerprint = member.tables->fingerprint();
+    const bool is_republished = member.publication != fingerprint.publication();
+    const bool is_in_doubt = is_republished && fingerprint.is_publication_in_doubt();
+    if (is_in_doubt && member.is_accepted) {
+      member.failure = altered_table();
+      return {};
+    }
+    if (is_republished) member.read_tables.clear();
+    member.publication = fingerprint.publication();
+    member.feed->set_plan(std::make_shared<const LookupPlan>(member.tables->lookup_plan()));
     member.phase = Phase::kAwaitsEarlier;
     snapshot_pause_us_ = kSnapshotPauseUsMin;
-    return {};
+    return find_writers(queries_, next_deadline_ms(), follow(id, member), is_in_doubt,
+                        member.earlier);
+  }
+
+  // Returns the tables of which the reader may have skipped rows.
+  std::set<uint32_t> follow(FollowerId id, Member& member) {
+    reader_.follow(id, member.tables->relations());
+    const std::set<uint32_t> before = std::exchange(member.read_tables, {});
+    std::set<uint32_t> added;
+    for (const auto& [oid, relation] : member.tables->relations()) {
+      member.read_tables.insert(oid);
+      if (!before.contains(oid)) added.insert(oid);
+    }
+    return added;
+  }
+
+  // P4. The reader goes on meanwhile, and a PING waits.
+  static void begin_again(Member& member) {
+    if (member.phase == Phase::kFollows)
+      member.deadline_ms = monotonic_clock_ms() + member.feed->settings().timeout_ms;
+    member.phase = Phase::kNew;
+    member.marker.clear();
   }
 
   std::map<FollowerId, Member>::iterator next_new_member() {
@@ -166,10 +232,7 @@ class PostgresStream {
       converter_.emplace(settings_, queries_, encoding);
       reader_.convert_with(std::bind_front(&TextConverter::append, &*converter_));
     }
-    if (auto failure = create_slot(deadline_ms)) {
-      return monotonic_clock_ms() < deadline_ms ? *failure
-                                                : not_ready(settings_, Phase::kAwaitsEarlier);
-    }
+    if (auto failure = create_slot(deadline_ms)) return failure;
     // The two connections may have different servers.
     const size_t slot = queries_.send_once(kFindSlotSql, {replication_->name()});
     if (auto failure = queries_.finish(deadline_ms)) return failure;
@@ -186,9 +249,10 @@ class PostgresStream {
     queries_.send_once(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = $1",
         {replication_->name()});
-    queries_.finish(monotonic_clock_ms() +
-                    std::min<int64_t>(kAbandonMsMax, settings_.timeout_ms / 4));
-    return failure;
+    const int64_t now_ms = monotonic_clock_ms();
+    const std::string writer = describe_oldest_writer(
+        queries_, now_ms + std::min<int64_t>(kAbandonMsMax, settings_.timeout_ms / 4), {});
+    return now_ms < deadline_ms ? failure : not_ready(settings_, kAwaitedBySlot, writer);
   }
 
   // ---- Wide rows
@@ -261,9 +325,11 @@ class PostgresStream {
   void take_new_feeds() {
     for (std::shared_ptr<Feed>& feed : subscribers_.take_new_feeds()) {
       settings_.timeout_ms = std::max(settings_.timeout_ms, feed->settings().timeout_ms);
-      members_[next_id_++].feed = std::move(feed);
+      Member& member = members_[next_id_++];
+      member.deadline_ms = feed->deadline_ms();
+      member.feed = std::move(feed);
     }
-    for (auto& [id, member] : members_) member.wants_marker |= member.feed->take_ping();
+    for (auto& [id, member] : members_) member.has_ping |= member.feed->take_ping();
   }
 
   // ---- The stream
@@ -278,7 +344,7 @@ class PostgresStream {
     Fingerprint::prepare_checks(queries_);
     std::map<size_t, FollowerId> checks;  // by reply
     for (auto& [id, member] : members_) {
-      if (member.wants_marker) checks[member.tables->fingerprint().send_check()] = id;
+      if (member.wants_marker()) checks[member.tables->fingerprint().send_check()] = id;
     }
     queries_.send("SELECT pg_logical_emit_message(true, 'cobnut', $1::text)", {marker});
     if (auto failure = queries_.finish(next_deadline_ms())) {
@@ -293,7 +359,7 @@ class PostgresStream {
     std::vector<FollowerId> changed;
     for (const auto& [reply, id] : checks) {
       Member& member = members_.at(id);
-      member.wants_marker = false;
+      member.answers_ping = member.has_ping;
       member.marker = marker;
       if (member.tables->fingerprint().has_changed(reply)) changed.push_back(id);
     }
@@ -303,9 +369,12 @@ class PostgresStream {
   MaybeFailure review(std::span<const FollowerId> changed) {
     for (const FollowerId id : changed) {
       Member& member = members_.at(id);
-      member.failure = member.tables->review(next_deadline_ms() + kCancelGraceMs, reader_);
-      if (member.failure && !can_roll_back()) return member.failure;
-      reader_.follow(id, member.tables->relations());
+      if (auto failure = member.tables->review(next_deadline_ms() + kCancelGraceMs, reader_)) {
+        if (!can_roll_back()) return failure;
+        begin_again(member);
+      } else {
+        follow(id, member);
+      }
     }
     return {};
   }
@@ -319,13 +388,13 @@ class PostgresStream {
     if (!snapshot) return unavailable("the database has sent a malformed snapshot");
     reader_.take_commits(*snapshot, [&](FollowerId id, const Changes& changes) {
       const Member& member = members_.at(id);
-      if (member.phase == Phase::kAccepted) member.feed->report(changes);
+      if (member.is_accepted) member.feed->report(changes);
       has_reported_ = true;
     });
     for (auto& [id, member] : members_) {
-      if (member.phase != Phase::kAwaitsEarlier || !snapshot->has_passed(member.xid)) continue;
-      member.phase = Phase::kAwaitsMarker;
-      member.wants_marker = true;
+      std::erase_if(member.earlier, [&](uint32_t xid) { return snapshot->shows(xid); });
+      if (member.phase == Phase::kAwaitsEarlier && member.earlier.empty())
+        member.phase = Phase::kAwaitsMarker;
     }
     snapshot_pause_us_ =
         has_reported_ ? kSnapshotPauseUsMin : std::min(2 * snapshot_pause_us_, kSnapshotPauseUsMax);
@@ -333,7 +402,7 @@ class PostgresStream {
   }
 
   MaybeFailure answer_members() {
-    const bool has_served = has_member(Phase::kAccepted);
+    const bool has_served = has_accepted_member();
     for (auto& [id, member] : members_) {
       if (!member.failure) member.failure = answer(id, member);
       if (!member.failure) continue;
@@ -341,7 +410,7 @@ class PostgresStream {
       reader_.forget(id);
     }
     std::erase_if(members_, [](const auto& each) { return each.second.failure.has_value(); });
-    if (!has_served || has_member(Phase::kAccepted)) return {};
+    if (!has_served || has_accepted_member()) return {};
     return unavailable("the stream has ended with the last map that it served");  // P8
   }
 
@@ -349,21 +418,30 @@ class PostgresStream {
   MaybeFailure answer(FollowerId id, Member& member) {
     Feed& feed = *member.feed;
     if (feed.has_left()) return unavailable("the client has left");
-    if (member.phase != Phase::kNew && reader_.has_missed_keys(id)) {
-      if (member.phase == Phase::kAccepted) return altered_table();
-      reader_.forget(id);  // the change may be older than the member, so it begins again
-      member = {.feed = member.feed};
+    if (member.phase != Phase::kNew && reader_.take_missed_keys(id)) {
+      member.read_tables.clear();
+      begin_again(member);
     }
-    if (!member.marker.empty() && !reader_.awaits_marker(member.marker)) {
-      member.phase == Phase::kAccepted ? feed.pong() : feed.accept();
-      member.phase = Phase::kAccepted;
-      member.marker.clear();
-    }
+    if (!member.marker.empty() && !reader_.awaits_marker(member.marker)) pass_marker(member);
     feed.flush();
-    if (member.phase == Phase::kAccepted || monotonic_clock_ms() < feed.deadline_ms()) return {};
-    // A member that was never inspected has waited for the slot.
-    const bool is_uninspected = member.tables == nullptr;
-    return not_ready(feed.settings(), is_uninspected ? Phase::kAwaitsEarlier : member.phase);
+    if (member.phase == Phase::kFollows || monotonic_clock_ms() < member.deadline_ms) return {};
+    return not_ready(member);
+  }
+
+  static void pass_marker(Member& member) {
+    if (!std::exchange(member.is_accepted, true)) {
+      member.feed->accept();
+    } else if (member.phase != Phase::kFollows) {
+      Changes all;
+      all.cover_all();
+      member.feed->report(all);
+    }
+    if (member.answers_ping) {
+      member.has_ping = false;
+      member.feed->pong();
+    }
+    member.phase = Phase::kFollows;
+    member.marker.clear();
   }
 
   // The first member's settings, with the longest timeout of all members.

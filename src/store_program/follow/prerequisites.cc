@@ -119,7 +119,7 @@ MaybeFailure ask_about_tables(PostgresConnection& connection, int64_t deadline_m
                               std::span<const TableAndKey> tables, const char* query,
                               TextPairs& rows) {
   const std::string sql = with_tree_sql(relation_sql("name")) + kFollowedTablesSql + query;
-  for (const auto& [table, key] : tables) {
+  for (const auto& [table, key, oid] : tables) {
     const std::string name = qualified_name(table);
     const size_t reply = connection.send(sql, {text_array({&name, 1}), text_array(key)});
     if (auto failure = connection.finish(deadline_ms)) return failure;
@@ -243,7 +243,8 @@ MaybeFailure warn_of_self_joins(PostgresConnection& connection, int64_t deadline
     const auto relation = relations.find(parse_uint(connection.text(scans, row)).value_or(0));
     if (relation == relations.end()) continue;
     const std::vector<PublishedKey>& keys = relation->second.keys;
-    if (std::ranges::any_of(keys, [](const PublishedKey& key) { return key.empty(); })) continue;
+    if (std::ranges::any_of(keys, [](const PublishedKey& key) { return key.columns.empty(); }))
+      continue;
     if (parse_uint(connection.text(scans, row, 2)) > keys.size())
       names.insert(connection.text(scans, row, 1));
   }

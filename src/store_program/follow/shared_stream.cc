@@ -1,3 +1,5 @@
+#ifdef COBNUT_HAS_POSTGRES
+
 #include "store_program/follow/shared_stream.h"
 
 #include <sys/socket.h>
@@ -11,6 +13,7 @@
 #include "base/descriptor.h"
 #include "base/numbers.h"
 #include "base/thread.h"
+#include "store_program/follow/key_finder.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -78,7 +81,7 @@ class SharedStream final : public Subscribers {
 class Subscription {
  public:
   Subscription(const Settings& settings, int64_t deadline_ms)
-      : feed_(std::make_shared<Feed>(settings, deadline_ms)) {}
+      : feed_(std::make_shared<Feed>(settings, deadline_ms)), finder_(feed_->settings()) {}
   ~Subscription() {
     if (stream_) stream_->remove(feed_);
   }
@@ -100,6 +103,7 @@ class Subscription {
     const int timeout_ms = feed_->settings().timeout_ms;
     for (;;) {
       if (is_accepted_ && subscriber.awaits_pong() && !std::exchange(has_pinged_, true)) {
+        has_looked_up_ = false;
         feed_->ping();
         stream_->wake();
       }
@@ -108,6 +112,7 @@ class Subscription {
       if (wake_fd.revents != 0) {
         if (auto failure = pass_on(feed_->take_events(), subscriber)) return *failure;
       }
+      finder_.close_if_idle();
       // The stream names a better cause at the deadline, unless it waits for the database then.
       if (!is_accepted_ && monotonic_clock_ms() > feed_->deadline_ms() + timeout_ms / 2) {
         return unavailable(
@@ -137,18 +142,47 @@ class Subscription {
   }
 
   MaybeFailure pass_on(const Feed::Events& events, StreamSubscriber& subscriber) {
+    if (events.plan) finder_.use(events.plan);
     if (events.is_accepted) subscriber.accept();
-    for (size_t i = 0; i < events.changes.count(); i++)
-      subscriber.invalidate(events.changes.key(i));
-    if (events.changes.covers_all()) subscriber.invalidate_all();
-    if (events.has_pong) subscriber.pong();
+    const bool has_paths = push_keys(events.changes, subscriber);
+    if (has_paths && !events.end) {
+      if (auto failure = subscriber.wait(0)) return failure;  // sends the keys that are known
+      has_looked_up_ = true;
+      push_keys(finder_.find(events.changes), subscriber);
+    }
+    if (events.has_pong && !(has_paths && events.end)) answer_ping(subscriber);
     is_accepted_ |= events.is_accepted;
     has_pinged_ &= !events.has_pong;
     has_stream_ended_ = events.has_stream_ended;
     return events.end;
   }
 
+  // Returns whether some changes need a lookup.
+  bool push_keys(const Changes& changes, StreamSubscriber& subscriber) {
+    bool has_paths = false;
+    for (size_t i = 0; i < changes.count(); i++) {
+      has_paths |= changes.path(i) != kNoPath;
+      if (changes.path(i) == kNoPath) subscriber.invalidate(changes.key(i));
+    }
+    if (changes.covers_all()) {
+      subscriber.invalidate_all();
+      has_looked_up_ = false;
+    }
+    return has_paths;
+  }
+
+  // P9: a lookup misses a row that has moved since the marker. Without a PONG, relay() asks for
+  // another marker, which brings the change of that row.
+  void answer_ping(StreamSubscriber& subscriber) {
+    if (has_looked_up_ && further_markers_++ < finder_.arrows_max()) return;
+    further_markers_ = 0;
+    subscriber.pong();
+  }
+
   const std::shared_ptr<Feed> feed_;
+  KeyFinder finder_;
+  bool has_looked_up_ = false;  // since the last marker was asked for
+  size_t further_markers_ = 0;  // for the client's current PING
   std::shared_ptr<SharedStream> stream_;
   bool is_first_ = false, is_accepted_ = false, has_pinged_ = false, has_stream_ended_ = false;
 };
@@ -168,3 +202,5 @@ Failure share_stream(const Settings& settings, StreamSubscriber& subscriber, Str
 }
 
 }  // namespace cobnut::store_program
+
+#endif  // COBNUT_HAS_POSTGRES

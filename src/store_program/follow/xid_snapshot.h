@@ -19,11 +19,6 @@ struct XidSnapshot {
   bool shows(uint32_t xid) const {
     return static_cast<int32_t>(xid - xmax) < 0 && !std::ranges::binary_search(running, xid);
   }
-  // Whether this transaction and all earlier ones have ended.
-  bool has_passed(uint32_t xid) const {
-    const auto is_later = [&](uint32_t other) { return static_cast<int32_t>(xid - other) < 0; };
-    return is_later(xmax) && std::ranges::all_of(running, is_later);
-  }
 };
 
 // Reads `xmin:xmax:xid,xid`, which is the text of pg_current_snapshot().

@@ -1,4 +1,4 @@
-"""P4: which DDL ends a subscriber's stream of PostgreSQL, and what no stream can follow."""
+"""P4: which DDL of PostgreSQL reports all keys, and what no stream can follow."""
 from .fixture import flags_of
 from .follow_tables import BY_ROOT, BY_SCHEMA, PARTS, PLAIN, PUBLISH, UPDATE, expect
 from .streams import ALL, Stream, StreamFixture
@@ -41,7 +41,7 @@ def test_harmless_ddl(fixture: StreamFixture) -> None:
 
 
 def test_hidden_ddl(fixture: StreamFixture) -> None:
-    """DDL ends the stream also if it is undone, looks harmless, or touches only a type or a role"""
+    """DDL reports all keys also if it is undone, looks harmless, or touches only a type or a role"""
     fixture.sql("CREATE ROLE staff; CREATE ROLE readers")
     fixture.start()
     for tables, statements in (
@@ -58,7 +58,7 @@ def test_hidden_ddl(fixture: StreamFixture) -> None:
             ("CREATE TABLE t (id int, body int);" + FULL + BY_SCHEMA, UNLOGGED.format("t")),
             (PARTS + PUBLISH, UNLOGGED.format("a")),
             ("CREATE TABLE t (id int, body int PRIMARY KEY); INSERT INTO t VALUES (1, 1);" + FULL + PUBLISH,
-             "ALTER TABLE t REPLICA IDENTITY DEFAULT; DELETE FROM t;" + FULL),
+             f"BEGIN; ALTER TABLE t REPLICA IDENTITY DEFAULT; DELETE FROM t; {FULL} COMMIT"),
             (PARTS + PUBLISH, "ALTER TABLE t DETACH PARTITION a; DELETE FROM a;"
                               "ALTER TABLE t ATTACH PARTITION a FOR VALUES FROM (0) TO (10)"),
             (PARTS + PUBLISH, "CREATE TABLE c (LIKE t); INSERT INTO c VALUES (21);"
@@ -66,9 +66,9 @@ def test_hidden_ddl(fixture: StreamFixture) -> None:
             (PARTS + PUBLISH, NEW_PARTITION + "INSERT INTO t VALUES (21)"),
             (PLAIN + PUBLISH, "REVOKE pg_read_all_data FROM cache")):
         fixture.create(tables)
-        stream = Stream(fixture).accepted()
-        fixture.sql(statements)
-        stream.ends("altered")
+        with Stream(fixture).accepted() as stream:
+            fixture.sql(statements)
+            assert ALL in stream.sync(), statements
 
 
 def test_blind_spots(fixture: StreamFixture) -> None:

@@ -72,29 +72,35 @@ def test_rows(fixture: StreamFixture) -> None:
 
 
 def test_ddl(fixture: StreamFixture) -> None:
-    """P4: DDL that the stream does not show ends it at the next PING"""
+    """P4: DDL that the stream does not show reports all keys at the next PING, or ends it if it cannot go on"""
     fixture.start()
     for tables, statements in (
             (PLAIN + PUBLISH, "ALTER TABLE t ALTER body TYPE text USING upper(body)"),
-            (PLAIN + PUBLISH, "ALTER TABLE t ADD w int DEFAULT 5"),
-            (PLAIN + PUBLISH, "ALTER TABLE t RENAME u TO w; ALTER TABLE t RENAME w TO u"),
+            (PLAIN + PUBLISH, "ALTER TABLE t DROP body, ADD body int DEFAULT 5"),
+            (PLAIN + PUBLISH, "ALTER TABLE t RENAME body TO w; ALTER TABLE t RENAME w TO body"),
+            (PLAIN + PUBLISH, "CREATE POLICY p ON t USING (false)"),
+            (PLAIN + PUBLISH, f"ALTER PUBLICATION cobnut DROP TABLE t; {UPDATE} ALTER PUBLICATION cobnut ADD TABLE t"),
+            (PARTS + BY_ROOT, "TRUNCATE a"),
+            (PARTS + PUBLISH, "ALTER TABLE t DETACH PARTITION a"),
+            (PARTS + PUBLISH, "DROP TABLE a")):
+        fixture.create(tables)
+        with Stream(fixture).accepted() as stream:
+            expect(fixture, stream, statements, ALL)
+            expect(fixture, stream, "INSERT INTO t (id) VALUES (12)", b"12")
+    for tables, statements in (
             (PLAIN + PUBLISH, "ALTER TABLE t RENAME TO o; CREATE TABLE t (LIKE o INCLUDING ALL)"),
             (PLAIN + PUBLISH, "ALTER TABLE t DROP CONSTRAINT t_pkey"),
-            (PLAIN + PUBLISH, "CREATE POLICY p ON t USING (false)"),
             (PLAIN + PUBLISH, "CREATE TABLE heir () INHERITS (t)"),
             (PLAIN + PUBLISH, "DROP TABLE t"),
             (PLAIN + PUBLISH, "DROP PUBLICATION cobnut"),
-            (PLAIN + PUBLISH, f"ALTER PUBLICATION cobnut DROP TABLE t; {UPDATE} ALTER PUBLICATION cobnut ADD TABLE t"),
             (PLAIN + PUBLISH, "ALTER PUBLICATION cobnut SET (publish = 'insert')"),
             (PLAIN + BY_SCHEMA, "ALTER PUBLICATION cobnut DROP TABLES IN SCHEMA public"),
-            (PARTS + BY_ROOT, "TRUNCATE a"),
-            (PARTS + PUBLISH, "ALTER TABLE t DETACH PARTITION a"),
-            (PARTS + PUBLISH, "CREATE UNLOGGED TABLE c PARTITION OF t DEFAULT"),
-            (PARTS + PUBLISH, "DROP TABLE a")):
+            (PARTS + PUBLISH, "CREATE UNLOGGED TABLE c PARTITION OF t DEFAULT")):
         fixture.create(tables)
         stream = Stream(fixture).accepted()
         fixture.sql(statements)
         stream.ends("altered")
+    fixture.create(PARTS + PUBLISH)
     stream = Stream(fixture).accepted()
     fixture.sql("DROP PUBLICATION cobnut; INSERT INTO t VALUES (11)")
     stream.ends("publication")
@@ -247,8 +253,8 @@ def test_joins(fixture: StreamFixture) -> None:
     of_view = fixture.follow(table="v", load="", follow_tables=listed)
     expect(fixture, of_view, UPDATE, b"1")
     fixture.sql("CREATE OR REPLACE VIEW v AS SELECT id, body FROM t")
-    stream.ends("altered")
-    of_view.ends("altered")
+    stream.ends("altered")  # app.plans has become ambiguous
+    assert of_view.sync() == [ALL]
 
 
 def test_check(fixture: StreamFixture) -> None:

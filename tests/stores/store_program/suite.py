@@ -14,10 +14,10 @@ from tests.harness.needs import Missing
 from tests.harness.postgres import Postgres
 from tests.harness.runner import tests_in
 
-from . import (catalogs, changes, column_lists, follow_ddl, follow_races, follow_sharing, follow_sqlite, follow_tables,
-               keys, many_maps, mysql_logic, mysql_sessions, names, postgres_logic, real_postgres, real_sqlite,
-               second_session, skipped_rows, tables, transactions, with_header, with_http, with_mysql, with_postgres,
-               with_sqlite)
+from . import (catalogs, changes, column_lists, follow_ddl, follow_migrations, follow_paths, follow_races,
+               follow_sharing, follow_sqlite, follow_tables, keys, many_maps, mysql_logic, mysql_sessions, names,
+               postgres_logic, real_postgres, real_sqlite, second_session, skipped_rows, tables, transactions,
+               with_header, with_http, with_mysql, with_postgres, with_sqlite)
 from .fixture import MysqlFixture, PostgresFixture, ProgramFixture, SqliteFixture
 from .streams import StreamFixture
 
@@ -27,7 +27,7 @@ GROUPS = {"postgres": tests_in(with_postgres, real_postgres, tables, changes, na
                              skipped_rows, keys),
           "mysql": tests_in(with_mysql, mysql_sessions, tables, changes, names, column_lists, catalogs, mysql_logic,
                             keys, second_session),
-          "follow": tests_in(follow_races, follow_tables, follow_ddl, follow_sharing),
+          "follow": tests_in(follow_races, follow_tables, follow_ddl, follow_sharing, follow_paths, follow_migrations),
           "http": tests_in(with_http), "header": tests_in(with_header)}
 for kind in ("postgres", "sqlite", "mysql"):
     GROUPS[kind] |= tests_in(many_maps, transactions)
