@@ -42,6 +42,7 @@ struct StoreStats {
   std::string last_error;
   std::string writers_flaw;   // why the table cobnut_writers cannot be used; empty if it can
   std::string held_up_by;     // the key for whose write other writes wait; empty if there is none
+  std::string index_warning;  // which fields of indexes no row can fill, and the cure
   uint64_t lost_commits = 0;  // how often the database has lacked a batch that it had confirmed
   uint64_t loads = 0, rows_written = 0, rows_refused = 0, failures = 0;
   uint64_t outbox_keys = 0, outbox_bytes = 0, set_aside = 0, forced_merges = 0;

@@ -11,6 +11,7 @@
 #include "search/explain/profiler.h"
 #include "search/match/listings.h"
 #include "search_service/covered_stores.h"
+#include "search_service/typed_tables.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -89,6 +90,7 @@ IndexView::IndexView(SearchTask& task, IndexPointer index) : task_(task), index_
   for (const StorePointer& store : stores)
     writes_through_ |= store->source.write == StoreWrite::kThrough;
   writes_through_ &= task.may_yield() && !task.server.replication.is_replica.load();
+  await_types(task, index_->definition(), stores);
   constexpr int kAttemptsMax = 3;
   int attempts = 0;
   do {
@@ -109,7 +111,8 @@ void IndexView::take_snapshot() {
   snapshot_ = index_->index.snapshot();
 }
 
-// True: FT.ALTER has put another index in this one's place. The old fields keep their numbers.
+// True: FT.ALTER or a column's new type has put another index in this one's place. The old fields
+// keep their numbers.
 bool IndexView::follow_alter() {
   if (index_->lifecycle() != LiveIndex::Lifecycle::kSuperseded) return false;
   index_ = index_->successor();

@@ -7,13 +7,22 @@
 #include "executor/eviction/demotion_round.h"
 #include "executor/eviction/eviction_round.h"
 #include "executor/locks/shard_guard.h"
+#include "search/columns/tables.h"
 #include "search/run/candidates.h"
 #include "search/text/stemmer.h"
+#include "search_service/covered_stores.h"
 #include "search_service/install.h"
 #include "search_service/synonym_record.h"
+#include "search_service/typed_tables.h"
 
 namespace cobnut::search_service {
 namespace {
+
+constexpr size_t kWarningBytesMax = 2000;  // No further warning is added to so long a text.
+
+bool is_pending(const std::future<void>& work) {
+  return work.valid() && work.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+}
 
 size_t search_threads(const Server& server) {
   const auto asked = static_cast<size_t>(server.options.current().search_threads);
@@ -33,7 +42,9 @@ void warn_of_missing_stemmer(const search::Definition& definition) {
                name_of(definition.language), printable(definition.name, 128).c_str());
 }
 
+// The types of columns may differ.
 bool only_adds_fields(const search::Definition& before, search::Definition after) {
+  after.tables = before.tables;
   after.fields.resize(std::min(after.fields.size(), before.fields.size()));
   return after == before;
 }
@@ -145,6 +156,11 @@ IndexCatalog& Indexes::catalog(Effects* effects) {
 void Indexes::reconcile(Cause cause, IndexCatalog::Names names) {
   if (!has_started_) return;
   names.merge(catalog(nullptr).take_changed());
+  if (std::vector<search::TypedTable> tables = typed_tables(server_); tables != tables_) {
+    const MutexLock lock(mutex_);
+    tables_ = std::move(tables);
+    for (const auto& [name, named] : current_.by_name) names.insert(name);
+  }
   if (names.empty()) return;
   std::vector<Replacement> replacements;
   replacements.reserve(names.size());
@@ -158,8 +174,15 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
   const auto found = catalog_.entries().find(name);
   if (found == catalog_.entries().end() || found->second.is_tombstone()) return {name, before, {}};
   const CatalogEntry& entry = found->second;
-  const bool stays = before.index != nullptr && before.entry->argv == entry.argv;
-  Result<IndexSet::Named> after = stays ? before : begin(entry, before, cause);
+  const bool has_same_fields = before.index != nullptr && before.entry->argv == entry.argv;
+  Result<IndexSet::Named> after = before;
+  if (!has_same_fields) {
+    Result<search::Definition> definition = entry.definition();
+    after = definition ? begin(std::move(*definition), before, cause) : Error{definition.error()};
+  } else if (const search::Definition& old = before.index->definition();
+             old.tables != search::tables_for(old, tables_)) {
+    after = begin(old, before, cause);
+  }
   if (!after.ok()) {
     log::warning("search", "the index '%s' is skipped: %s", printable(name, 128).c_str(),
                  printable(after.error()).c_str());
@@ -168,30 +191,51 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
   after->entry = std::make_shared<const CatalogEntry>(entry);
   after->synonyms = synonyms_in(entry);
   if (!after->index->is_backfilling()) after->previous = nullptr;
+  note_warnings(before, *after);
+  for (const StorePointer& store : covered_stores(server_, after->index->definition()))
+    store->is_indexed.store(true);
   return {name, before, *after};
 }
 
-Result<IndexSet::Named> Indexes::begin(const CatalogEntry& entry, const IndexSet::Named& before,
+void Indexes::note_warnings(const IndexSet::Named& before, IndexSet::Named& after) const {
+  after.warnings.clear();
+  for (const search::TypedTable& table : tables_) {
+    const std::string map = table.prefix + "*";
+    const auto logged = before.warnings.find(map);
+    for (const std::string& warning :
+         search::unfillable_fields(after.index->definition(), table, tables_)) {
+      std::string& all = after.warnings[map];
+      if (all.size() < kWarningBytesMax) all += (all.empty() ? "" : "; ") + warning;
+      if (logged == before.warnings.end() || logged->second.find(warning) == std::string::npos)
+        log::warning("search", "map '%s': %s", printable(map).c_str(), warning.c_str());
+      if (all.size() >= kWarningBytesMax) break;
+    }
+  }
+}
+
+Result<IndexSet::Named> Indexes::begin(search::Definition definition, const IndexSet::Named& before,
                                        Cause cause) {
-  Result<search::Definition> definition = entry.definition();
-  RETURN_IF_ERROR(definition);
-  Result<search::Extractor> extractor = search::Extractor::make(*definition);
+  definition.tables = search::tables_for(definition, tables_);
+  Result<search::Extractor> extractor = search::Extractor::make(definition);
   RETURN_IF_ERROR(extractor);
-  warn_of_missing_stemmer(*definition);
+  warn_of_missing_stemmer(definition);
 
   IndexSet::Named named;
   const bool is_altered =
-      before.index != nullptr && only_adds_fields(before.index->definition(), *definition);
+      before.index != nullptr && only_adds_fields(before.index->definition(), definition);
   if (is_altered) named.previous = before.index->is_backfilling() ? before.previous : before.index;
+  if (named.previous != nullptr && named.previous->definition().tables !=
+                                       search::tables_for(named.previous->definition(), tables_))
+    named.previous = nullptr;  // It has read its columns as other types.
   const auto is_empty = [](const Shard* shard) { return shard->keyspace.size(0) == 0; };
   const bool is_new = cause == Cause::kCommand && before.index == nullptr;
   auto start = is_new ? LiveIndex::Start::kBackfill : LiveIndex::Start::kRebuild;
   if (cause == Cause::kCommand && std::ranges::all_of(server_.shards, is_empty)) {
     start = LiveIndex::Start::kNoKeys;
-  } else if (cause == Cause::kCommand && definition->skip_initial_scan && !is_altered) {
+  } else if (cause == Cause::kCommand && definition.skip_initial_scan && !is_altered) {
     start = LiveIndex::Start::kSkipKeys;
   }
-  named.index = std::make_shared<LiveIndex>(server_, backpressure_, std::move(*definition),
+  named.index = std::make_shared<LiveIndex>(server_, backpressure_, std::move(definition),
                                             std::move(*extractor), start);
   return named;
 }
@@ -252,6 +296,18 @@ std::vector<SearchIndexStats> Indexes::stats() const {
   return all;
 }
 
+std::string Indexes::warning_for(Bytes map_name) const {
+  const std::string map(map_name);
+  std::string all;
+  const MutexLock lock(mutex_);
+  for (const auto& [name, named] : current_.by_name) {
+    const auto found = named.warnings.find(map);
+    if (found != named.warnings.end() && all.size() < kWarningBytesMax)
+      all += (all.empty() ? "" : "; ") + found->second;
+  }
+  return all;
+}
+
 std::optional<std::vector<Position>> Indexes::candidates(const Equality& equality) const {
   for (const auto now = index_set(); const auto& [name, named] : now->by_name) {
     const LiveIndex& index = *named.index;
@@ -285,6 +341,23 @@ void Indexes::follow_options() {
   workers.is_limit_hard.store(!is_soft);
 }
 
+// A store may have come or gone since the indexes were made.
+void Indexes::follow_stores(const IndexSet& now) {
+  for (const StorePointer& store : server_.stores.all()) {
+    if (store->is_indexed.load() || !store->has_typed_columns()) continue;
+    const auto covers = [&](Bytes prefix) { return may_cover(prefix, *store); };
+    for (const auto& [name, named] : now.by_name) {
+      if (std::ranges::any_of(named.index->definition().prefixes, covers))
+        store->is_indexed.store(true);
+    }
+  }
+  const std::vector<search::TypedTable> tables = typed_tables(server_);
+  MutexLock lock(mutex_);
+  if (tables == tables_) return;
+  lock.unlock();
+  if (!is_pending(retyping_)) retyping_ = post_with_all_shards(server_, [this] { follow(); });
+}
+
 void Indexes::tick() {
   cursors.tick(monotonic_clock_ms());
   const std::shared_ptr<const IndexSet> now = index_set();
@@ -294,14 +367,13 @@ void Indexes::tick() {
     follow_options();
     refiner_.tick(*workers.indexes(), workers.is_over_hard_limit());
   }
+  follow_stores(*now);
   workers.wake();               // a thread may have failed to start
   IndexCatalog::Names altered;  // and no longer in need of their previous indexes
   for (const auto& [name, named] : now->by_name) {
     if (named.previous != nullptr && !named.index->is_backfilling()) altered.insert(name);
   }
-  const bool is_retiring =
-      retiring_.valid() && retiring_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
-  if (!is_retiring && !altered.empty())
+  if (!is_pending(retiring_) && !altered.empty())
     retiring_ =
         post_with_all_shards(server_, [this, altered] { reconcile(Cause::kRecords, altered); });
 }

@@ -29,6 +29,7 @@ struct IndexSet {
     IndexPointer index = nullptr;
     IndexPointer previous = nullptr;  // the index before FT.ALTER, which serves during the backfill
     std::shared_ptr<const search::Synonyms> synonyms = nullptr;  // nullptr: there are none
+    std::map<std::string, std::string> warnings = {};  // by map: the fields that no row can fill
 
     bool has(const IndexPointer& one) const { return one == index || one == previous; }
   };
@@ -61,6 +62,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   void note_flush(Flusher flusher, Effects* effects) override;
   bool keeps_up_with(Bytes key) const override;
   std::vector<SearchIndexStats> stats() const override;
+  std::string warning_for(Bytes map_name) const override;
   std::optional<std::vector<Position>> candidates(const Equality& equality) const override;
   void start() override;
   void tick() override;
@@ -82,8 +84,10 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   void begin_again();
   void reconcile(Cause cause, IndexCatalog::Names names = {});
   Replacement replacement_for(const std::string& name, Cause cause);
-  Result<IndexSet::Named> begin(const CatalogEntry& entry, const IndexSet::Named& before,
+  Result<IndexSet::Named> begin(search::Definition definition, const IndexSet::Named& before,
                                 Cause cause);
+  void note_warnings(const IndexSet::Named& before, IndexSet::Named& after) const;
+  void follow_stores(const IndexSet& now);
   void put_in_force(std::span<const Replacement> replacements, uint64_t digest);
   void end(LiveIndex& index, const IndexPointer& successor);
   void relist(const Replacement& replacement) NEEDS(mutex_);
@@ -94,12 +98,13 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   // These change while all shards are held.
   bool has_started_;
   IndexCatalog catalog_{server_};
+  std::vector<search::TypedTable> tables_;  // It changes under mutex_ too, as prefixes_ does.
   PrefixTable prefixes_;  // It changes under mutex_ too, for readers without a shard.
 
   mutable Mutex mutex_;
   IndexSet current_ GUARDED_BY(mutex_);
   mutable std::shared_ptr<const IndexSet> copy_ GUARDED_BY(mutex_);  // a copy of current_, or null
-  std::future<void> retiring_;                                       // only the main thread uses it
+  std::future<void> retiring_, retyping_;  // only the main thread uses them
 
  public:
   Cursors cursors{server_.query_budget};

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "base/bytes.h"
@@ -29,6 +30,8 @@ class SearchIndexes {
   // Whether writes to this key may go on during PauseReason::kIndexBehind.
   virtual bool keeps_up_with(Bytes) const { return false; }
   virtual std::vector<SearchIndexStats> stats() const { return {}; }
+  // Which fields of indexes no row of this map can fill, and the cure. Empty: there are none.
+  virtual std::string warning_for(Bytes /*map_name*/) const { return {}; }
   // The sorted positions of all hashes that may meet the condition. Nothing: no index can tell.
   struct Equality {
     Bytes key_prefix, field, value;

@@ -221,6 +221,7 @@ StoreStats Stores::stats(const Store& store, MapNumber map) const {
   StoreStats stats = store.stats();
   stats.outbox_keys = count(outboxes_.loads[map].keys);
   stats.outbox_bytes = count(outboxes_.loads[map].bytes);
+  stats.index_warning = server_.search->warning_for(store.name);
   stats.forced_merges = store.progress.forced_merges.load();
   stats.set_aside = count(outboxes_.loads[map].set_aside) + count(outboxes_.loads[map].displaced);
   return stats;

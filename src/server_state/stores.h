@@ -88,6 +88,11 @@ class Store {
   Mirror* mirror = nullptr;  // It is set if source.mirrors, before the store is used.
   std::shared_ptr<ChangeMarks> marks = std::make_shared<ChangeMarks>();  // fixed before it is used
 
+  // Whether an index covers the map, and whether a loader has since tried to learn the types of its
+  // columns (store/type_keeper.h).
+  std::atomic<bool> is_indexed{false}, has_asked_types{false};
+  bool has_typed_columns() const { return has_hashes && source.is_sql() && source.loads(); }
+
   // What the writer has last read about its table; nullptr: nothing.
   std::shared_ptr<const TableCatalog> catalog() const;
   void set_catalog(TableCatalog catalog);

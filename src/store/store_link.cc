@@ -367,6 +367,14 @@ MaybeStoreFailure StoreLink::columns(std::optional<std::vector<std::string>>* na
   return std::nullopt;
 }
 
+MaybeStoreFailure StoreLink::types(bool is_cached, std::string* encoded) {
+  is_cached ? add({"TYPES", "CACHED"}) : add({"TYPES"});
+  if (MaybeStoreFailure failed = exchange()) return failed;
+  if (!replies_[0].is(Reply::kBulk)) return broken(kUnexpected);
+  *encoded = replies_[0].text;
+  return std::nullopt;
+}
+
 MaybeStoreFailure StoreLink::catalog(TableCatalog* catalog) {
   ASSERT(knows_claims());
   add({"CATALOG"});

@@ -94,6 +94,9 @@ class StoreLink {
   // Reads the names of the table's columns. It leaves `names` alone if the store does not tell
   // them.
   MaybeStoreFailure columns(std::optional<std::vector<std::string>>* names);
+  // Reads the encoded TypedColumns. `is_cached`: they are those that this link's last request has
+  // found, and the database is not asked. REQUIRES: Store::has_typed_columns()
+  MaybeStoreFailure types(bool is_cached, std::string* encoded);
   MaybeStoreFailure catalog(TableCatalog* catalog);  // REQUIRES: knows_claims()
   // These two set `flaw` to a warning if cobnut_writers cannot be used, and else clear it.
   // REQUIRES: knows_claims()

@@ -120,6 +120,7 @@ void StoreLoader::run(size_t index) {
       fill = {};
       is_filling_.store(false);
     } else {
+      if (index == 0 && may_ask()) types_.refresh_if_due(link);
       context_.loader_threads.wait_for(std::chrono::milliseconds(kLoaderSleepMs));
     }
   }
@@ -168,6 +169,7 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   health.loads.fetch_add(static_cast<uint64_t>(passed));
   if (passed > 0) {
     health.note_success(StoreHealth::kLoads, StoreHealth::Operation::kRequest);
+    types_.check_after_load(link);
   } else {
     note_failure(*loads[0], *results[0].failed);
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "store/store_context.h"
+#include "store/type_keeper.h"
 #include "store_protocol/store_protocol.h"
 #include "tier/state.h"
 
@@ -55,6 +56,7 @@ class StoreLoader {
   tier::Room keep_while_room(std::span<const FetchPointer>& left, Effects* effects);
 
   StoreContext& context_;
+  TypeKeeper types_{context_};
   std::atomic<bool> is_filling_{false};
   Mutex mutex_;
   std::deque<FetchPointer> queued_ GUARDED_BY(mutex_);

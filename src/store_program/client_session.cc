@@ -265,6 +265,7 @@ MaybeFailure ClientSession::run_for_map(Bytes name, Argv arguments) {
   if (name == "SCAN") return scan(arguments);
   if (name == "CATALOG") return arguments.empty() ? tell_catalog() : wrong_arguments(name);
   if (name == "WRITERS") return arguments.empty() ? tell_writers() : wrong_arguments(name);
+  if (name == "TYPES") return tell_types(arguments);
   if (name == "ADOPT") return adopt_writers(arguments);
   if (name == "FENCE" || name == "CLAIM" || name == "JOIN") return take_name(name, arguments);
   if (name == "HELLO") {
@@ -348,6 +349,15 @@ MaybeFailure ClientSession::tell_catalog() {
                                column.is_decimal ? to_text(column.scale) : ""});
   }
   reply_array(texts);
+  return {};
+}
+
+MaybeFailure ClientSession::tell_types(Argv arguments) {
+  const bool is_cached = arguments.size() == 1 && equal_ignore_case(arguments[0], "CACHED");
+  if (!is_cached && !arguments.empty()) return wrong_arguments("TYPES");
+  TypedColumns columns;
+  if (auto failure = map_->driver->types(is_cached, columns)) return failure;
+  reply_bulk(encode_columns(columns));
   return {};
 }
 

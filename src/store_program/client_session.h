@@ -63,6 +63,7 @@ class ClientSession {
   MaybeFailure take_name(Bytes command, Argv arguments);
   MaybeFailure scan(Argv arguments);
   MaybeFailure tell_catalog();
+  MaybeFailure tell_types(Argv arguments);
   MaybeFailure tell_writers();
   MaybeFailure adopt_writers(Argv arguments);
   void reply_flaw(const WritersFlaw& flaw);

@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "store_program/settings.h"
+#include "store_protocol/column_types.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store_program {
@@ -162,6 +163,8 @@ class Driver {
   virtual MaybeFailure fields(std::vector<std::string>& /*names*/) {
     return unknown_command("COLUMNS");
   }
+  // `is_cached`: the types are those that the last request has found, and the store is not asked.
+  virtual MaybeFailure types(bool /*is_cached*/, TypedColumns&) { return unknown_command("TYPES"); }
   virtual MaybeFailure catalog(TableCatalog&) { return unknown_command("CATALOG"); }
   // Takes the name from whoever holds it. `owner` may be empty.
   virtual MaybeFailure fence(Bytes /*name*/, Bytes /*owner*/) { return unknown_command("FENCE"); }

@@ -192,6 +192,8 @@ std::string requests_of(Bytes choices) {
       {"TIMEOUT", "5"},
       {"JOIN", "n", "o"},
       {"CATALOG"},
+      {"TYPES"},
+      {"TYPES", "CACHED"},
       {"MULTI", "1", "5"},
       {"MULTI", "-1"},
       {"USE", "0"},

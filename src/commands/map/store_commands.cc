@@ -106,7 +106,7 @@ void reply_store(Context& cx, MapNumber map) {
                             {"set-aside", stats.set_aside},
                             {"lost-commits", stats.lost_commits}};
   Reply& reply = cx.reply;
-  reply.map(std::size(figures) + 6 + (stats.follow ? kFollowFields : 0) +
+  reply.map(std::size(figures) + 7 + (stats.follow ? kFollowFields : 0) +
             (stats.mirror ? kMirrorFields : 0));
   reply.bulk("state");
   reply.bulk(state_of_store(stats));
@@ -122,6 +122,7 @@ void reply_store(Context& cx, MapNumber map) {
   }
   reply_cause(reply, "held-up-by", stats.held_up_by);
   reply_cause(reply, "writers-table-error", stats.writers_flaw);
+  reply_cause(reply, "index-warning", stats.index_warning);
   if (stats.follow) reply_follow(reply, *stats.follow);
   if (stats.mirror) reply_mirror(reply, *stats.mirror);
 }

@@ -88,6 +88,16 @@ MaybeCause risk_in_writers_table(const Symptoms& now) {
   return std::nullopt;
 }
 
+MaybeCause risk_in_index_fields(const Symptoms& now) {
+  for (const MapStats& map : now.stats.maps) {
+    if (!map.store || map.store->index_warning.empty()) continue;
+    return Cause{
+        "An index has a field that no row of the map " + name_in_finding(map.name) + " can fill.",
+        "Its searches miss rows. Correct the field as index-warning of MAP.STORE says."};
+  }
+  return std::nullopt;
+}
+
 MaybeCause risk_in_limits(const Symptoms& now) {
   if (now.stats.tier.state == TierState::kFull) {
     return Cause{
@@ -333,11 +343,13 @@ MaybeCause cause_in_pause(const Symptoms& now) {
 }
 
 MaybeCause gravest_risk(const Symptoms& now) {
-  for (const auto find : {cause_in_cluster, cause_in_disk, risk_in_resident_memory, cause_in_tier,
-                          cause_in_replication, cause_in_stores, cause_in_pause, cause_in_memory,
-                          risk_in_archive, risk_in_maps, risk_in_indexes, risk_in_group,
-                          risk_in_durability, risk_in_limits, cause_in_nodes, risk_in_settings,
-                          risk_in_differences, risk_in_maxmemory, risk_in_writers_table}) {
+  for (const auto find : {cause_in_cluster,  cause_in_disk,        risk_in_resident_memory,
+                          cause_in_tier,     cause_in_replication, cause_in_stores,
+                          cause_in_pause,    cause_in_memory,      risk_in_archive,
+                          risk_in_maps,      risk_in_index_fields, risk_in_indexes,
+                          risk_in_group,     risk_in_durability,   risk_in_limits,
+                          cause_in_nodes,    risk_in_settings,     risk_in_differences,
+                          risk_in_maxmemory, risk_in_writers_table}) {
     if (MaybeCause cause = find(now)) return cause;
   }
   return std::nullopt;

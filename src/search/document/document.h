@@ -1,6 +1,6 @@
 // A copy of the indexed fields of one key, on its way from the writer's shard into a segment.
 //
-// Values stand in the order of their fields' numbers. A field of a JSON document may have several
+// Values stand in the order of their fields' numbers. A JSON path or an SQL array may give several
 // values, and a field that the key lacks has none. Texts and tags are raw: nothing is split,
 // trimmed or lowered. Numbers, points and vectors have been checked.
 //
@@ -21,6 +21,7 @@ struct FieldValue {
   uint16_t field;  // its index in Definition::fields
   bool is_null;    // JSON's null or empty array: the field is not missing, but has nothing to index
   Bytes bytes;     // a text, tags, or a vector's finite components in its own type; not aligned
+  bool is_one_tag = false;  // the field's separator does not split it
 
   double number() const { return load_as<double>(bytes.data()); }  // never NaN
   double longitude() const { return number(); }
@@ -31,7 +32,8 @@ struct FieldValue {
 class FieldValues {
   struct Head {
     uint32_t size;
-    uint16_t field, is_null;
+    uint16_t field;
+    uint8_t is_null, is_one_tag;
   };
 
  public:
@@ -40,7 +42,7 @@ class FieldValues {
 
     FieldValue operator*() const {
       const auto head = load_as<Head>(at);
-      return {head.field, head.is_null != 0, {at + sizeof(Head), head.size}};
+      return {head.field, head.is_null != 0, {at + sizeof(Head), head.size}, head.is_one_tag != 0};
     }
     void operator++() { at += sizeof(Head) + load_as<Head>(at).size; }
     bool operator==(const Iterator&) const = default;
@@ -50,8 +52,8 @@ class FieldValues {
   Bytes packed() const { return packed_; }
 
   // -- each REQUIRES that no later field has a value yet
-  void add(uint16_t field, Bytes bytes) {
-    add_head({static_cast<uint32_t>(bytes.size()), field, 0});
+  void add(uint16_t field, Bytes bytes, bool is_one_tag = false) {
+    add_head({static_cast<uint32_t>(bytes.size()), field, 0, is_one_tag});
     packed_.append(bytes);
   }
   void add_number(uint16_t field, double number) { add(field, bytes_of(number)); }
@@ -59,7 +61,7 @@ class FieldValues {
     const double point[] = {longitude, latitude};
     add(field, bytes_of(point));
   }
-  void add_null(uint16_t field) { add_head({0, field, 1}); }
+  void add_null(uint16_t field) { add_head({0, field, 1, 0}); }
   void clear() { packed_.clear(); }
 
  private:

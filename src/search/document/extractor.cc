@@ -1,5 +1,6 @@
 #include "search/document/extractor.h"
 
+#include <algorithm>
 #include <bit>
 #include <cfloat>
 #include <cmath>
@@ -9,6 +10,7 @@
 
 #include "base/numbers.h"
 #include "keyspace/values/entry.h"
+#include "search/columns/column_text.h"
 #include "search/document/key_content.h"
 #include "search/document/vector_text.h"
 #include "search/expression/expression.h"
@@ -46,7 +48,59 @@ struct FieldCopy {
 
   bool from_hash(KeyContent& content, const Locator& locator) {
     const std::optional<Bytes> text = content.field(locator);
-    return !text || add_text(*text);
+    if (!text) return true;
+    const ColumnPlace* const column = content.column(locator);
+    return column == nullptr ? add_text(*text) : add_column(*column, *text);
+  }
+
+  // A nested map may have keys that no row has. Such a part of a key counts as absent.
+  bool add_column(const ColumnPlace& column, Bytes text) {
+    const ColumnType& type = column.type;
+    if (column.is_key_part && field.type == FieldType::kNumeric && !number_of_cell(type, text))
+      return true;
+    const auto elements = type.is_array ? parse_sql_array(text) : std::nullopt;
+    if (!elements) return add_cell(type, text, column.is_key_part);
+    if (elements->empty()) return add_null();
+    if (field.type == FieldType::kVector && type.kind == ColumnType::kNumber)
+      return add_elements_as_vector(*elements);
+    return std::ranges::all_of(*elements,
+                               [&](Bytes element) { return add_cell(type, element, true); });
+  }
+
+  // A valid value that the field cannot hold, such as NaN, leaves the rest of its row searchable.
+  bool add_cell(const ColumnType& type, Bytes text, bool is_one_tag) {
+    if (field.type == FieldType::kNumeric) {
+      const std::optional<double> number = number_of_cell(type, text);
+      if (number) return std::isnan(*number) ? add_null() : add_number(*number);
+    } else if (field.type == FieldType::kGeo && type.kind == ColumnType::kPoint) {
+      if (const std::optional<SqlPoint> point = parse_sql_point(text))
+        return add_coordinates({point->x, point->y});
+    } else if (field.type == FieldType::kTag) {
+      const auto truth = type.kind == ColumnType::kBoolean ? parse_sql_boolean(text) : std::nullopt;
+      return add_bytes(text, is_one_tag) && (!truth || add_bytes(*truth ? "true" : "false"));
+    }
+    return add_text(text);
+  }
+
+  bool add_coordinates(geo::Coordinates point) {
+    if (std::isnan(point.longitude + point.latitude) || !geo::is_valid(point)) return add_null();
+    values.add_point(field.number, point.longitude, point.latitude);
+    return has_room_for(0);
+  }
+
+  bool add_elements_as_vector(std::span<const std::string> elements) {
+    if (elements.size() != field.vector.dimensions) return fail_for_length(elements.size());
+    std::string vector;
+    const bool has_numbers = std::ranges::all_of(elements, [&](Bytes element) {
+      const std::optional<double> number = parse_double(element);
+      return number && append_element(field.vector.type, *number, vector);
+    });
+    return has_numbers ? add_vector(vector) : fail("Invalid vector element");
+  }
+
+  bool fail_for_length(size_t elements) {
+    return fail("Invalid vector length. Expected " + to_text(field.vector.dimensions) + ", got " +
+                std::to_string(elements));
   }
 
   bool from_json(KeyContent& content, const Locator& locator) {
@@ -75,9 +129,7 @@ struct FieldCopy {
   }
 
   bool add_array_as_vector(json::Node array) {
-    if (array.count() != field.vector.dimensions)
-      return fail("Invalid vector length. Expected " + to_text(field.vector.dimensions) + ", got " +
-                  to_text(array.count()));
+    if (array.count() != field.vector.dimensions) return fail_for_length(array.count());
     std::string vector;
     vector.reserve(field.vector.bytes());
     const bool has_numbers = each_element(array, [&](json::Node element) {
@@ -111,9 +163,7 @@ struct FieldCopy {
 
   bool add_point(Bytes text) {
     const std::optional<geo::Coordinates> point = parse_point(text);
-    if (!point) return fail("Invalid geo string");
-    values.add_point(field.number, point->longitude, point->latitude);
-    return has_room_for(0);
+    return point ? add_coordinates(*point) : fail("Invalid geo string");
   }
 
   bool add_number(double number) {
@@ -126,9 +176,9 @@ struct FieldCopy {
     return has_room_for(0);
   }
 
-  bool add_bytes(Bytes bytes) {
+  bool add_bytes(Bytes bytes, bool is_one_tag = false) {
     if (!has_room_for(bytes.size())) return false;
-    values.add(field.number, bytes);
+    values.add(field.number, bytes, is_one_tag);
     return true;
   }
 
@@ -163,7 +213,10 @@ struct FilterInput {
     const std::optional<Bytes> text = content.first_text(*locator);
     if (!text)
       return content.is_json() && !content.select(*locator).empty() ? Value::null() : Value();
-    const std::optional<double> number = is_numeric ? parse_double(*text) : std::nullopt;
+    const ColumnPlace* const column = content.column(*locator);
+    const std::optional<double> number =
+        is_numeric ? number_of_cell(column != nullptr ? column->type : ColumnType(), *text)
+                   : std::nullopt;
     return number ? Value(*number) : Value(*text);
   }
 };
@@ -178,7 +231,7 @@ uint64_t hash_of(const Document& document) {
 
 struct Extractor::Plan {
   explicit Plan(const Definition& its_definition)
-      : definition(its_definition), locators(definition.on) {
+      : definition(its_definition), locators(definition) {
     for (const Field& field : definition.fields) fields.push_back(locators.make(field.identifier));
     if (!definition.score_field.empty()) score = locators.make(definition.score_field);
     if (!definition.language_field.empty()) language = locators.make(definition.language_field);
@@ -269,7 +322,7 @@ double Extractor::distance(const VectorQuery& query, const StoredKey& key) const
   const Field& field = plan_->definition.fields[query.field];
   const Locator& locator = plan_->fields[query.field];
   KeyContent content(key);
-  if (!content.is_json()) {  // A binary vector needs no copy.
+  if (!content.is_json() && content.column(locator) == nullptr) {  // A binary vector needs no copy.
     const Bytes vector = content.field(locator).value_or("");
     if (!is_vector_text(field.vector, vector) && is_valid_vector(field.vector, vector))
       return exact_distance(field.vector, query.vector, vector);

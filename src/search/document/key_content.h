@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -18,15 +19,26 @@ namespace cobnut::search {
 
 constexpr Bytes kKeyProperty = "__key";
 
+// Where the keys of a map have a column of its table.
+struct ColumnPlace {
+  std::string prefix;
+  ColumnType type = {};
+  bool is_key_part = false;
+  // A part of the key follows so many bytes, and then so many colons. 0 pieces: it is the last one.
+  size_t key_start = 0, first_piece = 0, pieces = 0;
+};
+
 struct Locator {
-  std::string field = {};  // the field to read, if the key is a hash
-  json::Path path = {};    // the path to read, if the key is a JSON document
+  std::string field = {};                // the field to read, if the key is a hash
+  json::Path path = {};                  // the path to read, if the key is a JSON document
+  std::vector<ColumnPlace> places = {};  // empty, or one for each of Definition::tables
 };
 
 // Makes locators, and owns the memory of their paths.
 class Locators {
  public:
-  explicit Locators(KeyType type) : type_(type) {}
+  // The definition must outlive the last call of make().
+  explicit Locators(const Definition& definition) : definition_(definition) {}
 
   Locator make(Bytes identifier);
   Status status() const;  // After a failure, no locator may be used.
@@ -35,7 +47,7 @@ class Locators {
   // Limit on the total length of all paths. Their parsed form is up to 50 times as large.
   static constexpr size_t kPathBytesMax = 256 << 10;
 
-  KeyType type_;
+  const Definition& definition_;
   size_t path_bytes_ = 0;
   std::unique_ptr<json::Work> paths_;
 };
@@ -51,9 +63,15 @@ class KeyContent {
   const StoredKey& key() const { return key_; }
   bool is_json() const { return static_cast<bool>(root_); }
 
-  std::optional<Bytes> field(const Locator& locator);  // REQUIRES: a hash
-  json::Matches select(const Locator& locator);        // REQUIRES: a JSON document
-  // The field of a hash, or the first string, number or boolean at the path or in an array there.
+  // The column that the locator means in this key. nullptr: its text needs no conversion.
+  const ColumnPlace* column(const Locator& locator) const {
+    return locator.places.empty() ? nullptr : find_column(locator);
+  }
+  // A field of the hash, or else a part of the key. REQUIRES: a hash.
+  std::optional<Bytes> field(const Locator& locator);
+  json::Matches select(const Locator& locator);  // REQUIRES: a JSON document
+  // The field of a hash, or the first element of its SQL array. In JSON, it is the first string,
+  // number or boolean at the path or in an array there.
   std::optional<Bytes> first_text(const Locator& locator);
 
   // A path has taken too many steps, so results since then are incomplete.
@@ -61,6 +79,8 @@ class KeyContent {
   const std::string& error() const { return work_.error(); }
 
  private:
+  const ColumnPlace* find_column(const Locator& locator) const;
+
   const StoredKey& key_;
   json::Node root_;
   json::Work work_;

@@ -9,8 +9,8 @@
 
 namespace cobnut::search {
 
-// Whether a hash's field is meant as such a text. One of the binary size must be valid. Read as
-// floats, it would end with an element above 1e17.
+// Whether a hash's field or a parameter is meant as such a text. One of the binary size must be
+// valid. Read as floats, it would end with an element above 1e17.
 bool is_vector_text(const VectorOptions& options, Bytes value);
 
 // Returns a valid vector. A number may have spaces around it. An error shows no part of the text.

@@ -1,17 +1,27 @@
 #include "search/query/vectors.h"
 
 #include "base/numbers.h"
+#include "search/document/vector_text.h"
 #include "search/vector/exact.h"
 
 namespace cobnut::search {
 namespace {
 
-// Reads the parameter that holds the vector.
+// Reads the parameter that holds the vector, as bytes or as a text like "[1,2,3]".
 VectorQuery read_vector(TokenReader& in, const Token& name) {
   const Field* field = in.field(name, FieldType::kVector);
   if (!in.peek().is_parameter) in.fail_at(in.peek());
-  const Bytes vector = in.text_of(in.expect(Token::Kind::kWord));
+  std::string vector(in.text_of(in.expect(Token::Kind::kWord)));
   if (field == nullptr) return {};
+  if (is_vector_text(field->vector, vector)) {
+    in.step(vector.size() / 8);
+    Result<std::string> parsed = parse_vector_text(field->vector, vector);
+    if (!parsed) {
+      in.fail("Error parsing vector similarity query: " + parsed.error() + ".");
+      return {};
+    }
+    vector = std::move(*parsed);
+  }
   if (vector.size() != field->vector.bytes()) {
     in.fail("Error parsing vector similarity query: query vector blob size (" +
             to_text(vector.size()) + ") does not match index's expected size (" +
@@ -20,7 +30,7 @@ VectorQuery read_vector(TokenReader& in, const Token& name) {
     in.fail("ERR the query vector has an element that is not a number or too large");
   }
   return {.field = field->number,
-          .vector = std::string(vector),
+          .vector = std::move(vector),
           .ef_runtime = field->vector.ef_runtime,
           .epsilon = field->vector.epsilon};
 }

@@ -45,6 +45,11 @@ std::optional<uint16_t> field_for_equality(const Definition& definition, Bytes h
                                            Bytes value) {
   if (definition.on != KeyType::kHash || !definition.filter.empty() || definition.skip_initial_scan)
     return std::nullopt;
+  // WHERE compares the whole text of an array, and the index has only its elements.
+  for (const TypedTable& table : definition.tables) {
+    const auto column = std::ranges::find(table.columns, hash_field, &TypedColumn::name);
+    if (column != table.columns.end() && column->type.is_array) return std::nullopt;
+  }
   for (const Field& field : definition.fields) {
     if (field.identifier == hash_field && !field.no_index && equality_node(field, value))
       return field.number;

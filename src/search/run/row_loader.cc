@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "search/columns/column_text.h"
 #include "search/expression/value.h"
 #include "search/schema/arg_reader.h"
 #include "search/text/unicode.h"
@@ -36,6 +37,14 @@ RowValue stored_number(Bytes text, bool keeps_spelling, Budget& budget) {
   if (!number) return {};
   if (keeps_spelling || parse_uint(text)) return number_value(*number, text, budget);
   return number_value(*number, format_double(*number), budget);
+}
+
+// A reply shows the text of the key, while sorts and expressions take the column's number.
+RowValue column_number(const ColumnType& type, Bytes text, bool keeps_spelling, Budget& budget) {
+  if (parse_double(text)) return stored_number(text, keeps_spelling, budget);
+  const std::optional<double> number = number_of_column(type, text);
+  if (number && !std::isnan(*number)) return number_value(*number, text, budget);
+  return keeps_spelling ? text_value(text, budget) : RowValue();
 }
 
 std::optional<RowValue> distance_value(double distance, Budget& budget) {
@@ -70,7 +79,7 @@ RowLoader::RowLoader(const Definition& definition, const Selection& selection,
       selection_(selection),
       distance_names_(distance_names),
       budget_(budget),
-      locators_(definition.on) {
+      locators_(definition) {
   for (const std::string& name : distance_names) {
     if (selection.with_distances || is_loaded(name)) add_column(name, name, false);
   }
@@ -89,6 +98,13 @@ bool RowLoader::needs_value() const {
 }
 
 RowValue RowLoader::sort_value(KeyContent& content) const {
+  const ColumnPlace* const place = content.column(sort_locator_);
+  if (place != nullptr && sort_field_->type == FieldType::kNumeric) {
+    const Bytes text = content.field(sort_locator_).value_or("");
+    if (parse_double(text)) return stored_number(text, false, budget_);
+    const double number = number_of_column(place->type, text).value_or(NAN);
+    return std::isnan(number) ? RowValue() : number_value(number, format_double(number), budget_);
+  }
   const std::optional<Bytes> text = content.first_text(sort_locator_);
   charge_path(sort_locator_, content);
   if (!text) return {};
@@ -169,6 +185,8 @@ std::optional<RowValue> RowLoader::read_hash(const Column& column, KeyContent& c
   const std::optional<Bytes> text = content.field(column.locator);
   if (!text) return std::nullopt;
   if (column.kind != Column::Kind::kNumber) return text_value(*text, budget_);
+  if (const ColumnPlace* const place = content.column(column.locator))
+    return column_number(place->type, *text, selection_.load_all, budget_);
   return stored_number(*text, selection_.load_all, budget_);
 }
 

@@ -10,6 +10,7 @@
 #include "search/schema/vector_options.h"
 #include "search/text/language.h"
 #include "search/text/stop_words.h"
+#include "store_protocol/column_types.h"
 
 namespace cobnut::search {
 
@@ -40,6 +41,15 @@ struct Field {
   bool operator==(const Field&) const = default;
 };
 
+// The SQL table whose rows are the hashes of a map.
+struct TypedTable {
+  std::string prefix;    // the prefix of the map
+  size_t key_start = 0;  // where the row's key begins in the name of a key
+  TypedColumns columns;
+
+  bool operator==(const TypedTable&) const = default;
+};
+
 struct Definition {
   static constexpr size_t kFieldsMax = 1024;
   static constexpr size_t kPrefixesMax = 1024;
@@ -57,6 +67,8 @@ struct Definition {
   StopWords stop_words;
   bool skip_initial_scan = false;
   std::vector<Field> fields;
+  // The server adds these (search/columns/tables.h). The longest prefix comes first.
+  std::vector<TypedTable> tables;
 
   bool no_offsets = false, no_highlight = false;  // Either forbids snippets.
   // Only for FT.INFO.

@@ -65,7 +65,7 @@ class SegmentBuilder {
     } else {
       if (field.sortable) add_sortable(field, value.bytes, segment_->strings[column]);
       if (field.no_index) return;
-      field.type == FieldType::kTag ? add_tags(field, value.bytes) : add_words(field, value.bytes);
+      field.type == FieldType::kTag ? add_tags(field, value) : add_words(field, value.bytes);
     }
   }
 
@@ -78,8 +78,9 @@ class SegmentBuilder {
     budget_.step(text.size() / 8);
   }
 
-  void add_tags(const Field& field, Bytes text) {
-    for (TagSplitter tags(text, field); tags.next() && step_over(tags.tag());) {
+  void add_tags(const Field& field, const FieldValue& value) {
+    for (TagSplitter tags(value.bytes, field, value.is_one_tag);
+         tags.next() && step_over(tags.tag());) {
       inverter_.add(TermSpace::tags(field.number), tags.tag(), current_.doc_id);
       if (!tags.variant().empty())
         inverter_.add(TermSpace::tag_variants(field.number), tags.variant(), current_.doc_id);

@@ -141,7 +141,7 @@ void Tokenizer::find_stem() {
 bool TagSplitter::next() {
   variant_.clear();
   while (!ended_) {
-    const size_t end = field_.separator == 0 ? Bytes::npos : rest_.find(field_.separator);
+    const size_t end = separator_ == 0 ? Bytes::npos : rest_.find(separator_);
     tag_ = trimmed(rest_.substr(0, end));
     ended_ = end == Bytes::npos;
     if (!ended_) rest_.remove_prefix(end + 1);

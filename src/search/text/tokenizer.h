@@ -69,7 +69,8 @@ class Tokenizer {
 // INDEXEMPTY. A tag may come twice.
 class TagSplitter {
  public:
-  TagSplitter(Bytes value, const Field& field) : rest_(value), field_(field) {}
+  TagSplitter(Bytes value, const Field& field, bool is_one_tag = false)
+      : rest_(value), field_(field), separator_(is_one_tag ? '\0' : field.separator) {}
 
   bool next();
   Bytes tag() const { return tag_; }
@@ -79,6 +80,7 @@ class TagSplitter {
   Bytes rest_, tag_;
   std::string buffer_, variant_;
   const Field& field_;
+  const char separator_;
   bool ended_ = false;
 };
 

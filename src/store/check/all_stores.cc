@@ -11,6 +11,7 @@
 #include "store/check/side_effects.h"
 #include "store/check/store_check.h"
 #include "store/follow/change_stream.h"
+#include "store_protocol/column_types.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
@@ -200,6 +201,19 @@ void warn_of_writers_table(std::span<const CheckedMap> maps, std::vector<std::st
   }
 }
 
+// The index is named after the map's prefix.
+void propose_indexes(std::span<const CheckedMap> maps, std::vector<std::string>& notes) {
+  for (const auto& [map, check] : maps) {
+    const std::string schema = check.first(report_tag::kSchema);
+    if (schema.empty()) continue;
+    const Bytes prefix = prefix_of_map(map.name);
+    const Bytes name = prefix.substr(0, prefix.find_last_not_of(':') + 1);
+    notes.push_back(map_in_words(map) + ": this command indexes its columns: FT.CREATE " +
+                    quoted_for_cli(name.empty() ? "rows" : name) + " PREFIX 1 " +
+                    quoted_for_cli(prefix) + " SCHEMA " + schema);
+  }
+}
+
 }  // namespace
 
 StoresSetup find_stores_setup(const Options& options) {
@@ -239,6 +253,7 @@ StoresVerdict check_all_stores(const Options& options) {
   warn_of_side_effects(checked, verdict.warnings);
   if (options.cluster_enabled) warn_of_cascades(checked, verdict.warnings);
   estimate_mirrors(checked, options, verdict);
+  propose_indexes(checked, verdict.notes);
   verdict.scripts = scripts_of(checked, {report_tag::kSql});
   return verdict;
 }

@@ -9,21 +9,22 @@
 #include "resp/request_encoder.h"
 #include "store/child_program.h"
 #include "store/store_program.h"
+#include "store_protocol/column_types.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {
 
-// A SQL statement is kept as it is, because cobnut-store has escaped it. Other lines are made
-// printable.
+// A SQL statement or a schema is kept as it is, because cobnut-store has escaped it. Other lines
+// are made printable.
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
   for (const Bytes tag : {kWarning, kSql, kPlace, kServer, kLimit, kDatabase, kTable, kReached,
-                          kCode, kTableSize, kWritersFlaw, kWritersSql}) {
+                          kCode, kTableSize, kWritersFlaw, kWritersSql, kSchema}) {
     if (!line.starts_with(tag)) continue;
     line.remove_prefix(tag.size());
-    return check.report[tag].push_back(tag == kSql || tag == kWritersSql ? std::string(line)
-                                                                         : printable(line));
+    return check.report[tag].push_back(
+        tag == kSql || tag == kWritersSql || tag == kSchema ? std::string(line) : printable(line));
   }
   check.cause += (check.cause.empty() ? "" : "; ") + printable(line);
 }

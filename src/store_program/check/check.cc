@@ -6,6 +6,7 @@
 #include "store_program/check/findings.h"
 #include "store_program/follow/streams.h"
 #include "store_program/serving.h"
+#include "store_program/sql/value_types.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store_program {
@@ -34,6 +35,9 @@ MaybeFailure try_map(const Settings& settings, bool is_report) {
   const std::unique_ptr<Driver> driver = make_driver(settings);
   if (auto failure = driver->ping()) return failure;
   if (is_report && writes_sql(settings)) report_writers(*driver);
+  if (TypedColumns columns;
+      is_report && settings.mirrors && settings.has_hashes() && !driver->types(true, columns))
+    tell_statements(report_tag::kSchema, std::array{proposed_schema(columns)});
   TableCatalog catalog;
   if (!is_report || !settings.loads || driver->catalog(catalog)) return {};
   if (!catalog.database.empty()) tell_tagged(report_tag::kDatabase, catalog.database);

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "store_program/sql/key_form.h"
+#include "store_protocol/column_types.h"
 
 namespace cobnut::store_program {
 
@@ -44,12 +45,14 @@ struct Column {
   std::string default_sql = "DEFAULT";
   std::string sized_type_sql;  // as type_sql, with its length or its digits
   bool is_vector = false;      // it has MySQL's type VECTOR
+  ColumnType value_type;       // what an index makes of its text
 
   bool operator==(const Column&) const = default;
 
   bool is_time() const { return type == kTimestamp || type == kInstant; }
   bool has_form() const { return form.kind != KeyForm::kNone; }
-  bool can_be_key() const { return has_form() || (type != kOpaque && type != kOther); }
+  bool is_enum() const { return value_type.kind == ColumnType::kEnum && !value_type.is_array; }
+  bool can_be_key() const { return has_form() || is_enum() || (type != kOpaque && type != kOther); }
   // Whether the bytes may be sent. The database can still refuse them.
   bool takes(Bytes value) const;
   // Whether the column would give the same bytes back.

@@ -36,10 +36,12 @@ class PostgresDialect final : public SqlDialect {
   std::string is_among(const KeyColumns& key, size_t /*keys*/, Use use) const override {
     const std::string arrays = sql_list(key.size(), ", ", [&](size_t i) {
       const std::string cast = "::" + key.columns[i].type_sql + "[]";
+      if (key.columns[i].is_enum()) return labels_of(key.columns[i], sql_parameter(i));
       return "(SELECT " + sql_parameter(i) + cast + ")" + cast;
     });
     if (key.size() > 1) return "(" + names(key) + ") IN (SELECT * FROM unnest(" + arrays + "))";
-    return names(key) + " = ANY(" + (use == Use::kLoad ? "$1" : arrays) + ")";
+    return names(key) + " = ANY(" +
+           (use == Use::kLoad && !key.columns[0].is_enum() ? "$1" : arrays) + ")";
   }
 
   std::string has_same_bytes(const std::string& column,
@@ -58,6 +60,14 @@ class PostgresDialect final : public SqlDialect {
   }
 
  private:
+  // A cast would fail for a text that is no label. Here it becomes NULL, so its key is absent.
+  static std::string labels_of(const Column& column, const std::string& texts) {
+    return "ARRAY(SELECT label FROM unnest(" + texts +
+           "::text[]) WITH ORDINALITY given(part, place)"
+           " LEFT JOIN unnest(enum_range(NULL::" +
+           column.type_sql + ")) label ON label::text = part ORDER BY place)";
+  }
+
   // A trigger, a rule or a policy may skip one row of a group.
   static constexpr char kIsPlainSql[] =
       "SELECT 1 FROM pg_class c WHERE oid = $1::regclass AND relkind = 'r' AND NOT relhasrules"
@@ -120,6 +130,11 @@ class MysqlDialect final : public SqlDialect {
     if (column.type != Column::kInstant) return cell;
     return "COALESCE(CAST(TIMESTAMP '1970-01-01 00:00:00' + INTERVAL " + unix_seconds(column) +
            " SECOND AS CHAR), CAST(" + cell + " AS CHAR))";
+  }
+
+  // An ENUM is sorted by its numbers, but compared with a text by its labels.
+  std::string sort_key(const Column& column, std::string full_name) const override {
+    return column.is_enum() ? "CONCAT(" + full_name + ")" : full_name;
   }
 
   // A DATETIME is in UTC, and may lie beyond the range of UNIX_TIMESTAMP().

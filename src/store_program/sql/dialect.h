@@ -57,6 +57,8 @@ class SqlDialect {
   // Expressions.
   virtual std::string value(const Column& column) const { return name(column.name); }
   virtual std::string key_part(const Column& column) const { return value(column); }
+  // It sorts the column as is_after() compares it. `full_name` includes the table.
+  virtual std::string sort_key(const Column&, std::string full_name) const { return full_name; }
   virtual std::string unix_ms(const Column& expiry) const = 0;
 
   // Conditions. The row has one of the keys in the parameters. `keys` is 1, or in `key_lists`.

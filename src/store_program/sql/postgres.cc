@@ -11,6 +11,7 @@
 #include "store_program/sql/postgres_fence.h"
 #include "store_program/sql/postgres_slots.h"
 #include "store_program/sql/postgres_types.h"
+#include "store_program/sql/value_types.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -43,9 +44,11 @@ constexpr char kGeneratedSql[] =
     " WHERE attrelid = ANY($1) AND (attgenerated <> '' OR attidentity = 'a')";
 constexpr char kTraitsSql[] =
     "SELECT format_type(t.oid, -1), typname = 'citext', collisdeterministic IS FALSE,"
-    " attgenerated <> '' OR attidentity = 'a', format_type(t.oid, $4)"
+    " attgenerated <> '' OR attidentity = 'a', format_type(t.oid, $4), t.typoutput::text,"
+    " (SELECT e.typoutput::text FROM pg_type e WHERE e.oid = t.typelem AND e.typdelim = ',')"
     " FROM pg_type t LEFT JOIN pg_attribute ON attrelid = $1 AND attnum = $2"
     " LEFT JOIN pg_collation c ON c.oid = attcollation WHERE t.oid = $3";
+constexpr char kMoneyDecimalsSql[] = "SELECT scale(0::money::numeric)";
 constexpr char kKeyRankSql[] =
     "SELECT max(array_position(conkey, $2::smallint)) FROM pg_constraint"
     " WHERE conrelid = $1 AND contype = 'p'";
@@ -157,12 +160,16 @@ class Postgres final : public Database {
     }
     tables_ += "}";
     const size_t generated = connection_.send_once(kGeneratedSql, {tables_});
+    const size_t money = connection_.send_once(kMoneyDecimalsSql);
     const size_t may_await = connection_.send_once(kMayAwaitStandbysSql);
     connection_.send_commit();
     if (auto failure = finish()) return failure;
     generated_ = connection_.cell(generated);
     may_await_standbys_ = connection_.rows(may_await) > 0;
-    for (size_t i = 0; i < columns.size(); i++) add_traits(traits[i], columns[i]);
+    for (size_t i = 0; i < columns.size(); i++) {
+      add_traits(traits[i], columns[i]);
+      add_value_type(traits[i], money, columns[i]);
+    }
     for (size_t i = 0; i < ranks.size(); i++)
       columns[i].key_rank = parse_uint(connection_.text(ranks[i])).value_or(0);
     is_outdated_ = counts_no_rows_ = false;
@@ -492,6 +499,18 @@ class Postgres final : public Database {
     if (has(2)) column.type = Column::kOther;
     column.is_generated = has(3);
     column.sized_type_sql = connection_.text(reply, 0, 4);
+  }
+
+  void add_value_type(size_t reply, size_t money, Column& column) const {
+    ColumnType& type = column.value_type;
+    type.is_array = connection_.cell(reply, 0, 5) == "array_out" && connection_.cell(reply, 0, 6);
+    type.kind = kind_of_postgres_output(connection_.text(reply, 0, type.is_array ? 6 : 5));
+    Bytes size = column.sized_type_sql;
+    size = size.ends_with(')') ? size.substr(size.rfind('(') + 1) : ")";
+    if (type.kind == ColumnType::kVector || type.kind == ColumnType::kHalfVector)
+      type.size = parse_uint(size.substr(0, size.size() - 1)).value_or(0);
+    if (type.kind == ColumnType::kMoney)
+      type.size = parse_uint(connection_.text(money)).value_or(2);
   }
 
   bool has_counted_row(size_t reply) const {

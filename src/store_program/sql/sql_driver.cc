@@ -10,6 +10,7 @@
 #include "store_program/sql/row_checks.h"
 #include "store_program/sql/session_pool.h"
 #include "store_program/sql/sql_transaction.h"
+#include "store_program/sql/value_types.h"
 #include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
@@ -89,6 +90,12 @@ class SqlDriver final : public Driver {
   MaybeFailure fields(std::vector<std::string>& names) override {
     if (auto failure = ping()) return failure;
     for (const Column& column : table_.values) names.push_back(column.name);
+    return {};
+  }
+
+  MaybeFailure types(bool is_cached, TypedColumns& columns) override {
+    if (auto failure = is_cached && !adopted_.empty() ? MaybeFailure() : ping()) return failure;
+    columns = typed_columns_of(table_);
     return {};
   }
 

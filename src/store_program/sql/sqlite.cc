@@ -15,6 +15,7 @@
 #include "store_program/sql/sqlite_fence.h"
 #include "store_program/sql/sqlite_file.h"
 #include "store_program/sql/sqlite_wal.h"
+#include "store_program/sql/value_types.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -175,6 +176,8 @@ class Sqlite final : public Database {
            .is_loose = true,
            .form = {.kind = form_of_declaration(sqlite3_column_decltype(all.statement.get(), i)),
                     .is_sqlite = true}});
+      const char* const declared = sqlite3_column_decltype(all.statement.get(), i);
+      columns.back().value_type.kind = kind_of_sqlite_declaration(declared ? declared : "");
     }
     if (!failure && !settings_.table.empty()) failure = add_traits(columns);
     is_outdated_ = failure.has_value();

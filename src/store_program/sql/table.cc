@@ -109,7 +109,9 @@ void add_pages(const Settings& settings, SqlTable& table) {
   const auto is_ordered = [&](const Column& column, Bytes) {
     return sql.dialect.is_ordered(column);
   };
-  const auto full_name = [&](const Column& column, Bytes) { return sql.full_name(column); };
+  const auto full_name = [&](const Column& column, Bytes) {
+    return sql.dialect.sort_key(column, sql.full_name(column));
+  };
   const std::string order = " ORDER BY " + sql.for_key(", ", full_name) + " LIMIT $1";
   std::vector<Column::Type> count_and_key = table.key.types();
   count_and_key.insert(count_and_key.begin(), Column::kInteger);
@@ -202,7 +204,7 @@ Status check_chosen_columns(const Settings& settings, const SqlTable& table) {
   for (const Column& column : table.key.columns) {
     if (column.can_be_key()) continue;
     return Error{"the key column " + in_quotes(column.name) +
-                 " must hold integers, decimals, dates, times, UUIDs, bytes,"
+                 " must hold integers, decimals, dates, times, UUIDs, enums, bytes,"
                  " or text that is compared exactly"};
   }
   for (const Column& column : table.values) {

@@ -24,7 +24,7 @@ def test_key_types(fixture: MysqlFixture) -> None:
         assert keys == [fit.encode()] and client.call("SCAN", cursor) == [b"0", []], kind
         fails(client.call("SET", unfit, "v"), "ERR", "does not fit")
     assert fixture.start(table="t3").call("DEL", 2**64 - 2) == 0
-    fixture.sql("CREATE TABLE t (id enum('b', 'a') PRIMARY KEY, body TEXT)")
+    fixture.sql("CREATE TABLE t (id set('b', 'a') PRIMARY KEY, body TEXT)")
     fixture.check(1, "the key column 'id' must hold")
 
 

@@ -79,9 +79,7 @@ std::string text_of_number(const MYSQL_BIND& bind, const FetchedCell& cell) {
   return {text, std::to_chars(text, std::end(text), cell.as<float>()).ptr};
 }
 
-}  // namespace
-
-Column column_of_field(const MYSQL_FIELD& field) {
+Column column_without_value_type(const MYSQL_FIELD& field) {
   if (const int bits = bits_of_integer(field.type)) {
     return {.name = field.name,
             .type = Column::kInteger,
@@ -121,6 +119,37 @@ Column column_of_field(const MYSQL_FIELD& field) {
     default:
       return {field.name, Column::kOther};
   }
+}
+
+// BOOLEAN is another name for TINYINT(1). Only MariaDB tells which geometry a column has.
+ColumnType::Kind value_kind_of(const MYSQL_FIELD& field, const Column& column) {
+  MARIADB_CONST_STRING name{}, format{};
+  mariadb_field_attr(&name, &field, MARIADB_FIELD_ATTR_DATA_TYPE_NAME);
+  mariadb_field_attr(&format, &field, MARIADB_FIELD_ATTR_FORMAT_NAME);
+  if ((field.type == MYSQL_TYPE_TINY || field.type == MYSQL_TYPE_BIT) && field.length == 1)
+    return ColumnType::kBoolean;
+  if (field.type == MYSQL_TYPE_TIME) return ColumnType::kInterval;
+  if (field.type == MYSQL_TYPE_DATE || column.is_time()) return ColumnType::kTimestamp;
+  if (column.type == Column::kInteger || column.has_form() || field.type == MYSQL_TYPE_FLOAT ||
+      field.type == MYSQL_TYPE_DOUBLE || field.type == MYSQL_TYPE_YEAR)
+    return ColumnType::kNumber;
+  if (field.type == MYSQL_TYPE_GEOMETRY) {
+    const bool may_be_point = name.length == 0 || Bytes(name.str, name.length) == "point";
+    return may_be_point ? ColumnType::kPoint : ColumnType::kOther;
+  }
+  if (field.flags & ENUM_FLAG) return ColumnType::kEnum;
+  if (column.type == Column::kUuid) return ColumnType::kUuid;
+  return column.type == Column::kText && format.length == 0 ? ColumnType::kText
+                                                            : ColumnType::kOpaque;
+}
+
+}  // namespace
+
+Column column_of_field(const MYSQL_FIELD& field) {
+  Column column = column_without_value_type(field);
+  column.value_type.kind = value_kind_of(field, column);
+  if (column.is_enum()) column.is_loose = true;
+  return column;
 }
 
 // The server may compare a number with a text as two doubles, which lose digits.
