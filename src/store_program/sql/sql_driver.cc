@@ -12,6 +12,7 @@
 #include "store_program/sql/session_pool.h"
 #include "store_program/sql/sql_transaction.h"
 #include "store_program/sql/table_reads.h"
+#include "store_program/sql/value_types.h"
 #include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
@@ -80,6 +81,12 @@ class SqlDriver final : public Driver {
   MaybeFailure fields(std::vector<std::string>& names) override {
     if (auto failure = ping()) return failure;
     for (const Column& column : table_.values) names.push_back(column.name);
+    return {};
+  }
+
+  MaybeFailure types(bool is_cached, TypedColumns& columns) override {
+    if (auto failure = is_cached && !adopted_.empty() ? MaybeFailure() : ping()) return failure;
+    columns = typed_columns_of(table_);
     return {};
   }
 
