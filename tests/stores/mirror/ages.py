@@ -243,7 +243,8 @@ def test_old_rows_serve(fixture: MirrorFixture) -> None:
         script(client, "EXPIRE m:1 3600 -> 1 \n DEL m:2 -> 1")
         node.await_store(mirror="failing")
         script(client, "HGET m:2 price -> STORE *")
-    items.crash()
+    items.session.close()
+    items.server.start()
     fixture.judge()
 
 
