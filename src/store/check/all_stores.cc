@@ -41,7 +41,7 @@ size_t demand_of_master(const DatabaseLimit& limit) {
     Demand& demand = by_program[{store->address, store->password_file, store->ca_file}];
     if (store->loads()) demand.loading_maps++;
     if (store->write != StoreWrite::kNone) demand.writers.insert(store->writer);
-    if (store->follows) demand.streams = 1;
+    if (store->follows && store->kind != "mysql") demand.streams = 1;
   }
   size_t sum = 0;
   for (const auto& [program, demand] : by_program) {

@@ -1,6 +1,10 @@
 #include "store_program/follow/streams.h"
 
+#include "store_program/follow/catalog_sql.h"
 #include "store_program/serving.h"
+#ifdef COBNUT_HAS_POSTGRES
+#include "store_program/sql/postgres_connection.h"
+#endif
 
 namespace cobnut::store_program {
 namespace {
@@ -15,6 +19,21 @@ MaybeFailure ask_if_polled(const Settings& settings, bool& is_polled) {
   MaybeFailure failure = make_driver(settings)->find_method(method);
   is_polled = !failure && method.kind == MirrorMethod::kPoll;
   return failure;
+}
+
+// Unlike METHOD, this needs no right to read the table.
+bool is_table_without_changes([[maybe_unused]] const Settings& settings) {
+#ifdef COBNUT_HAS_POSTGRES
+  PostgresConnection connection(settings);
+  if (connection.open()) return false;
+  const size_t found = connection.send_once(
+      "SELECT FROM pg_class WHERE relkind IN ('m', 'f') AND oid = " + relation_sql("$1"),
+      {qualified_name(settings.table)});
+  return !connection.finish(monotonic_clock_ms() + settings.timeout_ms) &&
+         connection.rows(found) > 0;
+#else
+  return false;
+#endif
 }
 
 // A table may take the place of a materialized view. METHOD then says `follow`, and a further PONG
@@ -43,10 +62,11 @@ Failure stream_changes(const Settings& settings, StreamSubscriber& subscriber) {
                                               : stream_postgres(settings, subscriber);
 }
 
-// A map that lacks a grant cannot tell its method. It gets the statements for a stream too.
+// A map that lacks a grant cannot tell its method, but its script must be complete.
 MaybeFailure check_stream(const Settings& settings, std::vector<std::string>& missing_sql) {
   bool is_polled = false;
-  if (!ask_if_polled(settings, is_polled) && is_polled) return {};
+  if (ask_if_polled(settings, is_polled)) is_polled = is_table_without_changes(settings);
+  if (is_polled) return {};
   return settings.kind == DriverKind::kSqlite ? check_sqlite_stream(settings)
                                               : check_postgres_stream(settings, missing_sql);
 }

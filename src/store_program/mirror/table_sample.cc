@@ -15,7 +15,9 @@ namespace {
 
 constexpr double kSampledTableBytes = 16 << 20;  // 2,048 pages give a standard error of about 2 %
 constexpr size_t kSampledRowsMax = 500, kSampledRowsPerLoad = 25;
-constexpr size_t kTimedPageKeys = 1'000, kTimedLoadKeys = 100;  // as the server asks for them
+// The server asks for so many keys at once, but for fewer if their rows are large.
+constexpr size_t kTimedPageKeys = 1'000;
+constexpr double kTimedLoadBytes = 4 << 20;
 constexpr int64_t kSampleUs = 1'000'000;  // no load of either sample begins later
 
 // It has no row for a view or a foreign table, which TABLESAMPLE refuses.
@@ -137,6 +139,8 @@ struct TableSample {
     const int64_t began_us = monotonic_clock_us();
     const auto spent_us = [&] { return monotonic_clock_us() - began_us; };
     double scan_us = 0, scanned = 0, offered = 0, loaded = 0;
+    const size_t load_keys =
+        1 + static_cast<size_t>(kTimedLoadBytes * random.rows / std::max(random.bytes, 1.0));
     Page page{.wants_left_out = true};
     do {
       const int64_t before_us = spent_us();
@@ -149,7 +153,7 @@ struct TableSample {
       std::erase_if(page.keys, [&](Bytes key) { return !key.starts_with(settings.key_prefix); });
       offered += static_cast<double>(page.keys.size());
       for (std::span rest(page.keys); !rest.empty() && (loaded == 0 || spent_us() < kSampleUs);) {
-        const auto some = rest.first(std::min(kTimedLoadKeys, rest.size()));
+        const auto some = rest.first(std::min(load_keys, rest.size()));
         database.start_clock();
         if (auto failure = first.load(reads, settings, some, 1)) return failure;
         loaded += static_cast<double>(some.size());

@@ -8,10 +8,10 @@ import random
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import ages, limits, rules, trials
+from . import ages, limits, rules, trials, views
 from .fixture import MirrorFixture
 
-SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages), jobs=3, options="--seed 1", seconds=25,
+SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, views), jobs=3, options="--seed 1", seconds=25,
               long_options="--seconds 60")
 
 

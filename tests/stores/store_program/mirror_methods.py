@@ -67,6 +67,13 @@ def test_mirror_views(fixture: StreamFixture) -> None:
             assert reason in report(fixture, table="v", follow_tables=tables)
 
 
+def test_mirror_paths(fixture: StreamFixture) -> None:
+    """a path keeps a join right only if the view joins its two sides"""
+    fixture.create(f"{SHOP}; CREATE VIEW v AS SELECT {JOIN}")
+    assert method_of(fixture.start(table="v", follow_tables="t.id, brand.id -> t.brand", **MIRROR)) == "follow: "
+    assert NO_WAY_BACK in method_of(fixture.start(table="v", follow_tables="t.id, brand.id -> t.id", **MIRROR))
+
+
 def test_mirror_policies(fixture: StreamFixture) -> None:
     """METHOD reads the catalog anew, and counts the policies that apply"""
     fixture.create(SHOP + "; CREATE VIEW v AS TABLE t; CREATE POLICY fresh ON t USING (ends > now())")

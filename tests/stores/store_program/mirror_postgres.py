@@ -88,8 +88,8 @@ def check_linear_fill(fixture: PostgresFixture, view: str, shop: str) -> None:
         client = fixture.start(columns="(shop, sku), q", **MIRROR)
         keys = scan_all(client, 1000)[0]
         assert len(set(keys)) == groups
-        for first in range(0, groups, 100):
-            assert client.call("MGET", *keys[first:first + 100]) == [b"3"] * 100
+        for first in range(0, groups, 1000):
+            assert client.call("MGET", *keys[first:first + 1000]) == [b"3"] * 1000
         read.append(rows_read(fixture, client))
         client = fixture.start(columns="(shop, sku), q", read_only="yes")
         assert client.call("MGET", keys[0], keys[-1], "0:0") == [b"3", b"3", None]
