@@ -73,7 +73,7 @@ Status set_sql_time_zone(Settings& settings, Bytes text) {
 Status set_load(Settings& settings, Bytes text) {
   settings.loads = text != "none";
   if (!settings.loads && settings.kind == DriverKind::kMysql)
-    return Error{"load = none requires a stream of changes, which mysql does not have"};
+    return Error{"load = none requires follow = yes, which mysql has only for a mirror"};
   settings.load_sql = settings.loads ? text : Bytes();
   return Ok{};
 }
