@@ -65,6 +65,7 @@ class ClientSession {
   MaybeFailure tell_clock();
   MaybeFailure tell_method();
   MaybeFailure tell_catalog();
+  MaybeFailure tell_types(Argv arguments);
   MaybeFailure tell_writers();
   MaybeFailure adopt_writers(Argv arguments);
   void reply_flaw(const WritersFlaw& flaw);

@@ -12,6 +12,7 @@
 #include "store_program/sql/session_pool.h"
 #include "store_program/sql/sql_transaction.h"
 #include "store_program/sql/table_reads.h"
+#include "store_program/sql/value_types.h"
 #include "store_program/sql/writers_table.h"
 
 namespace cobnut::store_program {
@@ -83,6 +84,12 @@ class SqlDriver final : public Driver {
     return {};
   }
 
+  MaybeFailure types(bool is_cached, TypedColumns& columns) override {
+    if (auto failure = is_cached && !adopted_.empty() ? MaybeFailure() : ping()) return failure;
+    columns = typed_columns_of(table_);
+    return {};
+  }
+
   // A catalog that cannot be read stays unknown, and the map works all the same.
   MaybeFailure catalog(TableCatalog& catalog) override {
     return in_session(Access::kRead, [&] {
@@ -141,7 +148,7 @@ class SqlDriver final : public Driver {
   }
 
   MaybeFailure read_clock(DatabaseClock& clock) override {
-    return in_session(Access::kRead, [&] { return query_clock(settings_, *database_, clock); });
+    return in_session(Access::kNoTable, [&] { return query_clock(settings_, *database_, clock); });
   }
 
   MaybeFailure find_method(MirrorMethod& method) override {
@@ -152,7 +159,7 @@ class SqlDriver final : public Driver {
   }
 
  private:
-  enum class Access : uint8_t { kRead, kWrite };
+  enum class Access : uint8_t { kNoTable, kRead, kWrite };  // No lock of a table delays kNoTable.
   enum class Fence : uint8_t { kNone, kHeld, kEnded, kLost };
 
   // Another map of a transaction. If it has only kept keys, it needs no name.
@@ -196,7 +203,8 @@ class SqlDriver final : public Driver {
       return map->report_end(std::nullopt);
     }
     MaybeFailure failure = was_open ? MaybeFailure() : connect();
-    if (!failure) failure = with_current_columns(work, members);
+    if (!failure)
+      failure = access == Access::kNoTable ? work() : with_current_columns(work, members);
     // A firewall that has forgotten an idle connection resets it at its next use. Q5 ends one too.
     if (failure && was_open && access == Access::kRead && fence_ == Fence::kNone &&
         !database_->is_open() && database_->time_left_ms() > 0) {
