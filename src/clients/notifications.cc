@@ -6,6 +6,7 @@
 
 #include "command_api/changes/effects.h"
 #include "config/option_checks.h"
+#include "keyspace/maps/map_table.h"
 
 namespace cobnut {
 namespace {
@@ -48,6 +49,13 @@ class EventPublisher {
       publish_subkeys(change);
   }
 
+  void publish_event(const Effects::Change& change, Event event) {
+    if (!has(event_letter(event))) return;
+    const Bytes key = change.key.bytes, name = event_name(event);
+    if (has('K')) publish("keyspace", change.db, {key}, name);
+    if (has('E')) publish("keyevent", change.db, {name}, key);
+  }
+
  private:
   bool has(char option) const { return options_[static_cast<unsigned char>(option)]; }
 
@@ -56,13 +64,6 @@ class EventPublisher {
     channel_.assign("__").append(kind).append("@").append(std::to_string(db)).append("__:");
     for (const Bytes part : parts) channel_.append(part);
     channels_.publish(ChannelKind::kChannel, channel_, message);
-  }
-
-  void publish_event(const Effects::Change& change, Event event) {
-    if (!has(event_letter(event))) return;
-    const Bytes key = change.key.bytes, name = event_name(event);
-    if (has('K')) publish("keyspace", change.db, {key}, name);
-    if (has('E')) publish("keyevent", change.db, {name}, key);
   }
 
   void publish_subkeys(const Effects::Change& change) {
@@ -111,8 +112,12 @@ void Notifications::on_changes(const Effects& effects) {
   if (channels_.clients() == 0) return;
   EventPublisher publisher(channels_, options_);
   const std::span<const Effects::Change> changes = effects.changes();
-  for (size_t i = 0; i < changes.size(); i++)
-    publisher.publish_change(changes[i], counts_as_new(changes, i));
+  for (size_t i = 0; i < changes.size(); i++) {
+    const Effects::Change& change = changes[i];
+    publisher.publish_change(change, counts_as_new(changes, i));
+    if (change.event == Event::kLoaded && effects.maps().policy_of(0, change.key.bytes).is_mirror)
+      publisher.publish_event(change, Event::kMirrored);
+  }
 }
 
 }  // namespace cobnut

@@ -108,6 +108,7 @@ constexpr EventRow kEvents[] = {
     {Event::kInvalidated, "evicted", 'e'},
     {Event::kLoaded, "", '-'},
     {Event::kOutdated, "", '-'},
+    {Event::kMirrored, "loaded", 'g'},
     {Event::kOverwritten, "overwritten", 'o'},
     {Event::kTypeChanged, "type_changed", 'c'},
 };

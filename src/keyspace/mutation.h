@@ -114,6 +114,7 @@ enum class Event : uint8_t {
   // kLoaded and kOutdated send no keyspace notification.
   kLoaded,    // the key was loaded from a backing store
   kOutdated,  // like kInvalidated, but for an absent key; it is not recorded
+  kMirrored,  // It accompanies kLoaded in a mirror. No Mutation has it.
   // These two accompany the event of a command that replaces a value. No Mutation has them.
   kOverwritten,
   kTypeChanged,

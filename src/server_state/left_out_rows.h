@@ -14,7 +14,7 @@ namespace cobnut {
 
 class LeftOutRows {
  public:
-  static constexpr size_t kKeysMax = 10'000;  // of each of the two kinds
+  static constexpr size_t kKeysMax = 10'000;  // The limit counts for each of the two kinds.
 
   // -- The store has refused a key's row for its content. A read of that key must ask again.
   bool note_refused(Bytes key, std::string cause);  // False: there are too many.

@@ -70,6 +70,7 @@ MapPolicy policy_of(const MapDefinition& map, const Options& options) {
           .only_expiring = eviction ? eviction == MapEviction::kTtl : of_server.only_expiring,
           .is_logged = is_logged(map, options),
           .is_tiered = map.tier,
+          .is_mirror = map.store.mirrors,
           .awaits = awaits_of(map, options)};
 }
 

@@ -31,7 +31,7 @@ class Mirror final : public MutationListener {
   static size_t bytes_of(Bytes key) { return 2 * key.size() + 128; }
   static constexpr size_t kBusyBytes = 2 << 20, kQueueBytesMax = 8 << 20;
 
-  static constexpr Bytes kRecordPrefix = "mirror:";  // of the replica set record with its age
+  static constexpr Bytes kRecordPrefix = "mirror:";  // A replica set record has its age.
 
   Mirror(Server& server, const Store& store);
 

@@ -76,21 +76,6 @@ TEST_CASE("a restore follows the master of that time") {
     archive.publish(returned);
     CHECK(master_at(archive, kNewestMs) == promoted.name);
   }
-  SUBCASE("a guest that took over does not stand for an owner that returns") {
-    History guest = archive.add_history(300, 400, &first);
-    guest.is_takeover = true;
-    guest.leaves_ms = 300;
-    archive.publish(guest);
-    History later = archive.add_history(500, 600, &first);
-    later.leaves_ms = 250;
-    archive.publish(later);
-    CHECK(master_at(archive, 249) == first.name);
-    CHECK(is_gap(master_at(archive, 250)));
-    CHECK(master_at(archive, 350).find("--history " + later.name) != std::string::npos);
-    later.is_takeover = true;  // An operator has restored older data.
-    archive.publish(later);
-    CHECK(master_at(archive, 350) == guest.name);
-  }
   SUBCASE("a history without its manifest is not passed over") {
     const History second = archive.add_history(300, 400, &first);
     archive.objects.erase(VersionId{second.name, 1}.name());
@@ -142,6 +127,24 @@ TEST_CASE("the point before a flush lies before that flush on every shard") {
   CHECK(choose(catalogs, {until, "", "at 150"}, 0)->time_ms == 150);
   CHECK(choose(catalogs, {until, "", "at 150"}, 0)->before.has_value());
   CHECK(choose(catalogs, {until, "", "at 170"}, 0)->time_ms == 159);
+}
+
+TEST_CASE("a guest that took over does not stand for an owner that returns") {
+  testing::TestArchive archive;
+  const History first = archive.add_history(100, 200);
+  History guest = archive.add_history(300, 400, &first);
+  guest.is_takeover = true;
+  guest.leaves_ms = 300;
+  archive.publish(guest);
+  History later = archive.add_history(500, 600, &first);
+  later.leaves_ms = 250;
+  archive.publish(later);
+  CHECK(master_at(archive, 249) == first.name);
+  CHECK(is_gap(master_at(archive, 250)));
+  CHECK(master_at(archive, 350).find("--history " + later.name) != std::string::npos);
+  later.is_takeover = true;  // An operator has restored older data.
+  archive.publish(later);
+  CHECK(master_at(archive, 350) == guest.name);
 }
 
 }  // namespace

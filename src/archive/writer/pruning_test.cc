@@ -63,16 +63,6 @@ TEST_CASE_FIXTURE(PruningTest, "pruning keeps what a point within archive-keep n
     CHECK(prune(archive, first.name, {1100, 1000})->other_master == "drill:6379");
     CHECK(prune(archive, copy.name, {1100, 1000})->other_master.empty());
   }
-  SUBCASE("a busy master learns of another one that has lately run beside it") {
-    History staging = archive.add_history(150, 280);
-    staging.server = "staging:6379";
-    staging.sign_ms = 10;
-    archive.publish(staging);
-    CHECK(prune(archive, first.name, {300, 1000})->other_master == "staging:6379");
-    first.until_ms = 400;
-    archive.publish(first);
-    CHECK(prune(archive, first.name, {400, 1000})->other_master.empty());
-  }
   SUBCASE("a refused deletion stops no other, and its base stays whole") {
     History other = archive.add_history(400, 500);
     archive.add_base(other, 450);
@@ -161,6 +151,17 @@ TEST_CASE_FIXTURE(PruningTest, "a borrowed base keeps the parent's stream") {
   CHECK((has(old) && has(borrowed) && has(reused)));
   prune_at(second, 1450);
   CHECK((!has(old) && !has(borrowed) && has(reused)));
+}
+
+TEST_CASE_FIXTURE(PruningTest, "a busy master learns of another one that has run beside it") {
+  History staging = archive.add_history(150, 280);
+  staging.server = "staging:6379";
+  staging.sign_ms = 10;
+  archive.publish(staging);
+  CHECK(prune(archive, first.name, {300, 1000})->other_master == "staging:6379");
+  first.until_ms = 400;
+  archive.publish(first);
+  CHECK(prune(archive, first.name, {400, 1000})->other_master.empty());
 }
 
 }  // namespace

@@ -1,7 +1,8 @@
 // Limits how long a client's write stays in a map that follows changes in its store, because the
 // store may never report a change that corrects it. In a map that loads missing keys, a written key
 // without an outbox entry is removed when its request ends (rule F6 of src/store/FOLLOW.md). A
-// mirror undoes the write instead (F16). In a map that the application fills, the key is reported to the store's follower (F5).
+// mirror undoes the write instead (F16). In a map that the application fills, the key is reported
+// to the store's follower (F5).
 //
 // It uses the keys that a command names, and needs no record of changes. So cache hits in a
 // read-only map do not pay for recording. Owner: the thread that holds the shards of the request.

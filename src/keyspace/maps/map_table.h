@@ -38,6 +38,7 @@ struct MapPolicy {
   bool only_expiring = false;
   bool is_logged = true;
   bool is_tiered = false;
+  bool is_mirror = false;
   Awaits awaits = kAwaitsAll;
   // Trains the map's compression dictionaries, and is nullptr if the map is not compressed. The
   // next MapTable inherits it while the map stays compressed.

@@ -40,8 +40,8 @@ class LoggedAge {
   int64_t next_reading_ms_ = 0;
 };
 
-// Removes the record if the mirror has no age. Returns false if it stays, because the role has ended
-// or writes are paused. Any thread that is no loop, and holds no shard.
+// Removes the record if the mirror has no age. Returns false if it stays, because the role has
+// ended or writes are paused. Any thread that is no loop, and holds no shard.
 bool remove_void_age(StoreContext& context, uint64_t role_epoch);
 
 }  // namespace cobnut::store

@@ -40,8 +40,8 @@ class MirrorBatch {
   MirrorBatch(StoreContext& context, StoreLoader& loader, uint64_t role_epoch, uint64_t resets)
       : context_(context), loader_(loader), role_epoch_(role_epoch), resets_(resets) {}
 
-  // Returns true if each key now equals its row, is left out, or is among `failed`. Returns false if the batch
-  // had to stop, for example because the map was reset.
+  // Returns true if each key now equals its row, is left out, or is among `failed`. Returns false
+  // if the batch had to stop, for example because the map was reset.
   bool run(std::span<const std::string> names);
 
   std::vector<std::string> failed;            // These keys keep their marks and their old rows.

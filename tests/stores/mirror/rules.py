@@ -165,6 +165,21 @@ def test_quiet_strings(fixture: MirrorFixture) -> None:
     check_quiet_resets(fixture, STRINGS)
 
 
+def test_keyspace_events(fixture: MirrorFixture) -> None:
+    """the class A tells an INSERT, an UPDATE and a DELETE apart"""
+    store = fixture.scripted(a=1)
+    node, client = fixture.follow(store, "mirror yes", "--notify-keyspace-events", "KA")
+    await_whole(node)
+    listener = fixture.connect(node)
+    listener.call("SUBSCRIBE", "__keyspace@0__:m:b")
+    for value in (1, 2):
+        store.commit({"b": value})
+        script(client, SYNC)
+    del store.texts["b"]
+    store.report(["b"])
+    assert [listener.read()[-1] for _ in range(4)] == [b"loaded", b"evicted", b"loaded", b"evicted"]
+
+
 def test_near_caches(fixture: MirrorFixture) -> None:
     """near caches and WATCH hear of changed, deleted and new rows, by a report and through each kind of reset"""
     items = fixture.create(STRINGS)
