@@ -51,7 +51,7 @@ std::optional<PublishedColumn::Spelling> spelling_of(Bytes output_function) {
   if (output_function == "time_out" || output_function == "timestamp_out")
     return PublishedColumn::kTime;
   for (const Bytes same : {"int2out", "int4out", "int8out", "uuid_out", "textout", "varcharout",
-                           "citextout", "date_out"}) {
+                           "citextout", "date_out", "enum_out"}) {
     if (output_function == same) return PublishedColumn::kSame;
   }
   return std::nullopt;
@@ -258,11 +258,10 @@ MaybeFailure FollowedTables::add_relations(const TableAndKey& followed, PathId p
     if (auto failure = finish()) return failure;
     const std::string subject = "the key column " + in_quotes(name) + " of " + table;
     if (connection_.rows(type) == 0) return misconfigured(subject + " does not exist");
-    const bool is_label = path != kNoPath && connection_.text(type) == "enum_out";
-    const auto spelling = is_label ? PublishedColumn::kSame : spelling_of(connection_.text(type));
+    const auto spelling = spelling_of(connection_.text(type));
     if (!spelling)
-      return misconfigured(subject +
-                           " must hold integers, decimals, dates, times, UUIDs, bytes or text");
+      return misconfigured(
+          subject + " must hold integers, decimals, dates, times, UUIDs, enums, bytes or text");
     if (connection_.text(type, 0, 1) == "t") {
       return misconfigured(subject + " is generated, so PostgreSQL does not publish it");
     }

@@ -18,6 +18,7 @@ from tests.harness.requests import fields_of
 from tests.harness.resp import is_error
 
 from .fixture import MIRROR, MirrorFixture, answer, answered
+from .rules import await_whole
 
 PUBLISH = "CREATE PUBLICATION cobnut FOR ALL TABLES;"
 SHOP = PUBLISH + """
@@ -181,6 +182,20 @@ def test_enum_keys(fixture: MirrorFixture) -> None:
     """an enum can be a key or a part of one, and a text that is no label is absent"""
     check_enum_keys(fixture, "postgres", "CREATE TYPE mood AS ENUM ('sad', 'glad', 'mad'); CREATE TABLE t (mood mood",
                     "mood || ':' || id")
+
+
+def test_mirrored_enum_keys(fixture: MirrorFixture) -> None:
+    """a mirror follows the rows of a key with an enum, also when a label is renamed"""
+    database = fixture.database("postgres")
+    database.sql("""CREATE TYPE mood AS ENUM ('sad', 'glad');
+        CREATE TABLE t (mood mood, id int, body text, PRIMARY KEY (mood, id)); CREATE PUBLICATION cobnut FOR TABLE t""")
+    node, _ = fixture.serve_maps(map_of(f"{database.source} table t", MIRROR))
+    create_index(node, "mood TAG id NUMERIC")
+    for statement in ("INSERT INTO t VALUES ('sad', 1, 'a'), ('sad', 2, 'b')", "UPDATE t SET mood = 'glad' WHERE id = 2",
+                      "ALTER TYPE mood RENAME VALUE 'sad' TO 'calm'"):
+        database.sql(statement)
+        await_whole(node)
+        assert groups_of(node, "mood") == sorted(database.sql("SELECT mood, count(*) FROM t GROUP BY mood"))
 
 
 @long
