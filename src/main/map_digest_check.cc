@@ -16,20 +16,24 @@ bool shares_maps(const Server& server) {
 
 }  // namespace
 
+bool remove_ages_of_other_maps(Server& server, bool waits) {
+  if (server.maps.digest() == server.replica_set_records.get(Maps::kDigestRecord)) return true;
+  bool are_gone = true;
+  for (const auto& [name, age] : server.replica_set_records.all(Mirror::kRecordPrefix)) {
+    publish_record(server, name, {}, waits);
+    are_gone &= server.replica_set_records.get(name) != age;
+  }
+  return are_gone;
+}
+
 void MapDigestCheck::tick() {
   const std::string digest = server_.maps.digest();
   const ReplicationState& replication = server_.replication;
   if (digest == server_.replica_set_records.get(Maps::kDigestRecord)) {
     has_warned_ = false;
   } else if (!replication.is_replica.load()) {
-    // Other maps may have dropped the rows of a mirror, so its age must not outlive them (F17).
-    const ReplicaSetRecords::All ages = server_.replica_set_records.all(Mirror::kRecordPrefix);
-    bool are_gone = true;
-    for (const auto& [name, age] : ages) {
-      publish_record(server_, name, {});
-      are_gone &= server_.replica_set_records.get(name) != age;
-    }
-    if (are_gone) publish_record(server_, Maps::kDigestRecord, digest);
+    if (remove_ages_of_other_maps(server_, false))
+      publish_record(server_, Maps::kDigestRecord, digest);
   } else if (!has_warned_ && replication.replication->stats().link == LinkState::kConnected &&
              !shares_maps(server_)) {
     has_warned_ = true;

@@ -16,4 +16,8 @@ class MapDigestCheck {
   bool has_warned_ = false;
 };
 
+// Other maps may drop the rows of a mirror, so its logged age must not outlive a change of the maps
+// (F17). Returns false if some age stays for now. `waits` is as for publish_record().
+bool remove_ages_of_other_maps(Server& server, bool waits);
+
 }  // namespace cobnut

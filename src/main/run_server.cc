@@ -387,6 +387,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
   server.stores.save_tenure();
   server.search->start();
   server.lifecycle.set_phase(Phase::kServing);
+  remove_ages_of_other_maps(server, true);
 }
 
 NextSlice drop_keys_of_lost_slots(const ShardSlice& slice) {

@@ -82,11 +82,24 @@ bool Mirror::add_mark(const Key& key, Knowledge knowledge) {
 
 void Mirror::note_lost(const Key& key) {
   if (!keeps(key)) return;
-  if (!mark(key, Knowledge::kUnknown)) return note_gap();
-  find_mark(key)->is_misleading = true;
+  if (!distrust(key)) return;  // That has made a gap.
+  set_misleading(key, true);
+  await_marked();
+  losses_++;
+}
+
+void Mirror::set_misleading(const Key& key, bool is_misleading) {
+  find_mark(key)->is_misleading = is_misleading;
+}
+
+bool Mirror::is_misleading(const Key& key) {
+  const Mark* const its = find_mark(key);
+  return its != nullptr && its->is_misleading;
+}
+
+void Mirror::await_marked() {
   const MutexLock lock(mutex_);
   needed_ = last_lost_ = marked();
-  losses_++;
 }
 
 void Mirror::note_loaded(const Key& key) {

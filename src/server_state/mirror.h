@@ -47,8 +47,10 @@ class Mirror final : public MutationListener {
   bool mark(const Key& key, Knowledge knowledge);
   bool distrust(const Key& key);   // Marks it as unknown, even without a change stream.
   void note_lost(const Key& key);  // Memory lacks its row (F12).
-  // The key shows a write that the store has not taken. REQUIRES: it has a mark.
-  void note_unstored(const Key& key) { find_mark(key)->is_misleading = true; }
+  // A *misleading* key shows a write that the store has not taken. If its load fails, it goes.
+  void set_misleading(const Key& key, bool is_misleading);  // REQUIRES: it has a mark.
+  bool is_misleading(const Key& key);
+  void await_marked();               // The mirror has no age until all keys with a mark are loaded.
   void note_loaded(const Key& key);  // Memory has what a load has found that is not outdated.
   // In between, the caller answers for each removal in the key's shard.
   void expect_removals(const Key& key, bool expects) { part_of(key).expects_removals = expects; }

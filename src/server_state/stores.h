@@ -127,7 +127,7 @@ class Store {
   virtual void note_outdated(Bytes key) = 0;
   // MAP.SYNC. It fires when memory shows all commits from before this call. REQUIRES: it follows.
   virtual SignalPointer sync() = 0;
-  // The application has written this key, whose shard is held (F5). REQUIRES: it loads nothing.
+  // No stream may report this key, whose shard is held, as when the application has set it (F5).
   virtual void note_filled(Bytes key) = 0;
   virtual StoreStats stats() const = 0;  // Stores::stats() adds those of the outbox.
 

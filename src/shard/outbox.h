@@ -140,6 +140,9 @@ struct OutboxEntry {
   // Whether the row in the store may be newer than this entry, in the parts that no client has
   // changed.
   bool is_stale = false;
+  // In a mirror that writes through, the store's row from before this entry. It is null if that is
+  // not known, or may have changed since (F16).
+  std::shared_ptr<const StoreRow> stored_row;
   // The store's answer to change `number`. It is kept here until the entry may be modified, which
   // is not allowed while writes are paused.
   enum class Answer : uint8_t { kNone, kStored, kRefused } answer = Answer::kNone;

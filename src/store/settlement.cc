@@ -217,6 +217,7 @@ void Settlement::note_stored(Held& held) {
   } else if (map.store.source.follows) {
     // The entry stays for its later steps. But other programs may have changed the row, so the
     // follower must treat the key as if the store had reported it (F6).
+    entry.stored_row = nullptr;
     map.store.note_outdated(held.key.bytes);
   }
   // The store has filled columns with defaults that the cached key lacks. Forgetting when the key

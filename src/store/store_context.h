@@ -61,7 +61,7 @@ struct StoreContext {
   }
   // Like forget(), when no unsent change stands for the key any more. A mirror keeps it (F16).
   void forget_write(Shard& shard, const Key& key, Effects* effects) {
-    if (!disown_write(store, shard, key)) forget(shard, key, effects);
+    if (!disown_write(server, store, key)) forget(shard, key, effects);
   }
 };
 

@@ -209,12 +209,17 @@ bool drop_row(Shard& shard, const Key& key, Event event) {
 }
 
 // Near caches and WATCH hear of a key that stays when its load changes it.
-void report_row(const Store& store, Shard& shard, const Key& key) {
+void report_row(Store& store, Shard& shard, const Key& key) {
   Mirror* const mirror = store.mirror;
   const bool is_present = mirror != nullptr && shard.keyspace.peek(0, key);
-  if (mirror == nullptr || !mirror->mark(key, std::max(mirror->knowledge_of(key, is_present),
-                                                       Mirror::Knowledge::kReported)))
-    return void(drop_row(shard, key));
+  if (mirror == nullptr) return void(drop_row(shard, key));
+  const auto knowledge =
+      std::max(mirror->knowledge_of(key, is_present), Mirror::Knowledge::kReported);
+  if (!mirror->mark(key, knowledge)) {
+    // Without a stream, an inherited age may still serve queries. So the key goes later (F5).
+    if (!mirror->distrust(key)) return void(drop_row(shard, key));
+    store.note_filled(key.bytes);
+  }
   shard.fetches.outdate(key.bytes);
   mark_entry_stale(shard, key);  // F10
   if (is_present) return;
@@ -225,8 +230,11 @@ void report_row(const Store& store, Shard& shard, const Key& key) {
 
 void mark_entry_stale(Shard& shard, const Key& key) {
   const OutboxEntry* const entry = shard.outbox.find(key.bytes);
-  if (entry != nullptr && !entry->is_stale)
-    shard.outbox.edit(key, [](OutboxEntry& own) { own.is_stale = true; });
+  if (entry == nullptr || entry->is_stale) return;
+  shard.outbox.edit(key, [](OutboxEntry& own) {
+    own.is_stale = true;
+    own.stored_row = nullptr;
+  });
 }
 
 bool insert_temporary_row(Server& server, Keys& keys, const Key& key, const StoreRow& row,

@@ -51,7 +51,7 @@ void invalidate_key(Server& server, const Key& key);
 // false if the key was absent.
 bool drop_row(Shard& shard, const Key& key, Event event = Event::kInvalidated);
 // Like drop_row(), but a mirror keeps the key, and loads it again (F11).
-void report_row(const Store& store, Shard& shard, const Key& key);
+void report_row(Store& store, Shard& shard, const Key& key);
 // Marks the key's outbox entry, if any, as stale. The parts of the row that no client has changed
 // must then be loaded again.
 void mark_entry_stale(Shard& shard, const Key& key);

@@ -1,10 +1,31 @@
 #include "executor/stores/mirrored_rows.h"
 
+#include "executor/locks/shard_guard.h"
 #include "executor/stores/outbox_records.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "server_state/mirror.h"
 
 namespace cobnut {
+namespace {
+
+// A load or a later write may have come first.
+void undo_write(Server& server, const Key& key, const StoreRow& row, Effects* effects) {
+  const Store* const store = server.stores.of_key(0, key.bytes);
+  Mirror* const mirror = store != nullptr ? store->mirror : nullptr;
+  if (mirror == nullptr || !mirror->is_misleading(key)) return;
+  const Shard& shard = server.shards.of(key.position);
+  const int64_t clock_ms = shard.keyspace.clock_ms();
+  if (!server.leads(clock_ms) || server.pauses_writes(clock_ms) ||
+      shard.outbox.find(key.bytes) != nullptr)
+    return mirror->await_marked();
+  ShardSet held(server.shards);
+  held.add(key.position);
+  Keys keys(server.shards, 0, shard.keyspace.now_ms(), &held, effects);
+  mirror->set_misleading(key, false);
+  put_back(server, keys, key, row);
+}
+
+}  // namespace
 
 std::optional<StoreRow> copy_of_key(Server& server, const Store& store, const Key& key) {
   Keyspace& keyspace = server.shards.of(key.position).keyspace;
@@ -34,9 +55,21 @@ bool distrust_row(const Store& store, Shard& shard, const Key& key) {
   return true;
 }
 
-bool disown_write(const Store& store, Shard& shard, const Key& key) {
+// Only a loop may insert a row.
+bool disown_write(Server& server, const Store& store, const Key& key) {
+  const size_t index = server.shards.index_of(key.position);
+  Shard& shard = *server.shards[index];
+  const OutboxEntry* const entry = shard.outbox.find(key.bytes);
+  const std::shared_ptr<const StoreRow> row = entry != nullptr ? entry->stored_row : nullptr;
   if (!distrust_row(store, shard, key)) return false;
-  store.mirror->note_unstored(key);
+  store.mirror->set_misleading(key, true);
+  if (row == nullptr) {
+    store.mirror->await_marked();
+    return true;
+  }
+  post_with_shard(server, index, [&server, name = std::string(key.bytes), row](Effects* effects) {
+    undo_write(server, Key(name), *row, effects);
+  });
   return true;
 }
 

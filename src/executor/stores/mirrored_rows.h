@@ -19,7 +19,8 @@ void put_back(Server& server, Keys& keys, const Key& key, const StoreRow& row);
 // Makes the next read load the key, while queries still find it. Returns false if the caller must
 // drop the key instead, as in a map that is no mirror.
 bool distrust_row(const Store& store, Shard& shard, const Key& key);
-// The same for a key whose last write the store has not taken. If its load fails, the key goes.
-bool disown_write(const Store& store, Shard& shard, const Key& key);
+// The same for a key whose outbox entry the store has not taken. The key gets its stored row back
+// at once. If the entry does not have that, queries wait for the load.
+bool disown_write(Server& server, const Store& store, const Key& key);
 
 }  // namespace cobnut

@@ -23,9 +23,12 @@ void OwnWrites::begin_command(const Request& request) {
     const Key key = access.key();
     if (keys_.held() != nullptr && !keys_.holds(keys_.shard_index(key.position))) return;
     const Store& store = *server_.stores.of_key(0, key.bytes);
-    std::optional<StoreRow> row;
-    if (store.mirror != nullptr) row = copy_of_key(server_, store, key);
-    targets_.push_back({key, keys_.at(key).stats().dirty.get(), std::move(row)});
+    Target& target = targets_.emplace_back(Target{key, keys_.at(key).stats().dirty.get()});
+    if (store.mirror == nullptr) return;
+    const std::optional<StoreRow>& row = target.row_before = copy_of_key(server_, store, key);
+    target.was_stored =
+        row && server_.shards.of(key.position).outbox.find(key.bytes) == nullptr &&
+        store.mirror->knowledge_of(key, !row->texts.empty()) == Mirror::Knowledge::kKnown;
   });
   expect_removals(true);
 }
@@ -40,7 +43,7 @@ void OwnWrites::expect_removals(bool expects) {
 
 void OwnWrites::end_command(const Request& request, bool is_inner) {
   expect_removals(false);
-  for (auto& [key, shard_changes_before, row_before] : targets_) {
+  for (auto& [key, shard_changes_before, row_before, was_stored] : targets_) {
     Shard& shard = server_.shards.of(key.position);
     if (shard.keyspace.stats().dirty.get() == shard_changes_before) continue;
     Store& store = *server_.stores.of_key(0, key.bytes);
@@ -48,8 +51,11 @@ void OwnWrites::end_command(const Request& request, bool is_inner) {
       store.note_filled(key.bytes);
     } else if (shard.outbox.unsent(key.bytes) == nullptr) {
       shard.written_rows.try_emplace(std::string(key.bytes), std::move(row_before));
-    } else if (store.mirror != nullptr && !store.has_expiry && store.source.is_sql()) {
-      remove_ttl(store, key);
+    } else if (store.mirror != nullptr) {
+      if (!store.has_expiry && store.source.is_sql()) remove_ttl(store, key);
+      if (!was_stored || store.source.write != StoreWrite::kThrough) continue;
+      const auto row = std::make_shared<const StoreRow>(std::move(*row_before));
+      shard.outbox.edit(key, [&row](OutboxEntry& entry) { entry.stored_row = row; });
     }
   }
   if (is_inner) return;

@@ -31,6 +31,7 @@ class OwnWrites {
     Key key;
     uint64_t shard_changes_before;
     std::optional<StoreRow> row_before;  // only in a mirror
+    bool was_stored = false;             // The store had that row.
   };
 
   void expect_removals(bool expects);

@@ -43,7 +43,8 @@ void MirrorLoader::run() {
 // reset that has not ended.
 bool MirrorLoader::step() {
   follow_resets_and_gaps();
-  role_epoch_ = server_.replication.role_epoch.load();
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
+  if (std::exchange(role_epoch_, role_epoch) != role_epoch) begin_comparison();
   const int64_t now_ms = monotonic_clock_ms();
   if (!may_load(now_ms)) return false;
   if (phase_ == Phase::kFilled && mirror_.settled() >= page_end_ && is_pass_due(now_ms))
@@ -176,7 +177,7 @@ bool MirrorLoader::begin_pass() {
   pass_ = {.role_epoch = role_epoch_, .resets = resets_, .began_ms = monotonic_clock_ms()};
   const std::vector<std::string> names = mirror_.left_out.keys();
   const auto mark = [this](Shard&, const Key& key) {
-    if (!mirror_.mark(key, Mirror::Knowledge::kUnknown)) mirror_.left_out.erase(key.bytes);
+    if (!mirror_.distrust(key)) mirror_.left_out.erase(key.bytes);
   };
   pass_.has_begun = for_each_locked(context_, sorted_keys(names), mark);
   return pass_.has_begun;
@@ -213,8 +214,9 @@ void MirrorLoader::compare_segment(Shard& shard, MapNumber map) {
   const auto mark = [&](Found found) {
     if (maps.of(0, *found.entry) != map) return;
     mirror_.compared_keys++;
-    if (!mirror_.mark(Key(found->key()), Mirror::Knowledge::kUnknown))
-      unmarked.emplace_back(found->key());
+    const Key key(found->key());
+    mark_entry_stale(shard, key);  // F10
+    if (!mirror_.distrust(key)) unmarked.emplace_back(key.bytes);
   };
   const bool may_have_keys = maps.weight(map).keys > 0 || maps.is_reassigning();
   const bool has_more = may_have_keys && walk->step(mark);
@@ -242,8 +244,7 @@ bool MirrorLoader::scan() {
   }
   if (failed_.keys.empty()) mirror_.set_trouble(MirrorState::kWhole, {});
   const auto mark_if_absent = [this](Shard& shard, const Key& key) {
-    if (shard.keyspace.reader(0).find(key) == nullptr)
-      mirror_.mark(key, Mirror::Knowledge::kUnknown);
+    if (shard.keyspace.reader(0).find(key) == nullptr) mirror_.distrust(key);
   };
   if (!for_each_locked(context_, sorted_keys(names), mark_if_absent)) return false;
   mirror_.scanned_rows += names.size();

@@ -33,8 +33,8 @@ int64_t life_ms(int64_t max_stale_ms) { return max_stale_ms - max_stale_ms / 10;
 
 }  // namespace
 
-void PendingDrops::add(Bytes key) {
-  keys_.push_back({key_position(key), names_.size(), key.size()});
+void PendingDrops::add(Bytes key, bool is_due) {
+  keys_.push_back({key_position(key), names_.size(), key.size(), is_due});
   names_ += key;
 }
 
@@ -62,7 +62,7 @@ void PendingDrops::carry_out(StoreContext& context, uint64_t role_epoch) {
 }
 
 // A map with a longer prefix may own some of the keys.
-void PendingDrops::drop_slice(const Store& store, Shard& shard, MapNumber map, size_t first) {
+void PendingDrops::drop_slice(Store& store, Shard& shard, MapNumber map, size_t first) {
   const Keyspace& keyspace = shard.keyspace;
   const std::span<const Pending> slice = std::span(keys_).subspan(first);
   for (const Pending& each : slice) keyspace.prefetch_line(0, each.position);
@@ -72,7 +72,12 @@ void PendingDrops::drop_slice(const Store& store, Shard& shard, MapNumber map, s
   }
   for (const Pending& each : slice) {
     const Key key(Bytes(names_).substr(each.begin, each.size), each.position);
-    if (keyspace.map_table().match(0, key.bytes) == map) report_row(store, shard, key);
+    if (keyspace.map_table().match(0, key.bytes) != map) continue;
+    if (each.is_due) {
+      drop_row(shard, key);
+    } else {
+      report_row(store, shard, key);
+    }
   }
 }
 
@@ -264,7 +269,7 @@ bool StoreFollower::drop_keys() {
   while (drops_.size() < keys_max) {
     const std::optional<std::string> key = schedule_.take_due(now_ms);
     if (!key) break;
-    drops_.add(*key);
+    drops_.add(*key, true);
   }
   for (const std::string& key : std::exchange(outdated_, {})) drops_.add(key);
   lock.unlock();
@@ -412,7 +417,7 @@ bool StoreFollower::reset() {
   const bool has_stream = stream_.has_begun();
   if (store_.mirror != nullptr) {
     // A mirror keeps its keys, and compares them (F14). No read waits for their reports any more.
-    has_stream ? store_.mirror->reset() : store_.mirror->start_over();
+    store_.mirror->reset();
     store_.mirror->set_has_stream(has_stream);
     for (Reloads& reloads : reloads_) reloads.marked = 0;
   } else if (!drop_all_rows(context_, role_epoch_)) {

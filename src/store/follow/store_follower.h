@@ -24,7 +24,7 @@ namespace cobnut::store {
 // shard once for many of them. Owner: the follower's thread.
 class PendingDrops {
  public:
-  void add(Bytes key);
+  void add(Bytes key, bool is_due = false);  // Even a mirror drops a key that is due (F5).
   size_t size() const { return keys_.size(); }
   bool empty() const { return keys_.empty(); }
   void clear();
@@ -38,8 +38,9 @@ class PendingDrops {
   struct Pending {
     Position position;
     size_t begin, size;  // where the key's name is in names_
+    bool is_due;
   };
-  void drop_slice(const Store& store, Shard& shard, MapNumber map, size_t first);
+  void drop_slice(Store& store, Shard& shard, MapNumber map, size_t first);
 
   std::string names_;
   std::vector<Pending> keys_;

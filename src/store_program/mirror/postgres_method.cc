@@ -70,7 +70,7 @@ bool reports_keys(const Listing& listing, const ViewWalk::Read& read, const View
   const auto is_joined_to = [&](const ViewWalk::Read& other,
                                 const std::vector<std::string>& names) {
     return std::ranges::equal(own, names, [&](const std::string& one, const std::string& another) {
-      return walk.are_equal(read, one, other, another);
+      return walk.leads_to(read, one, other, another);
     });
   };
   if (!listing.own.oids.contains(read.relation->oid)) return false;

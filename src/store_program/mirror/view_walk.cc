@@ -28,6 +28,8 @@ constexpr char kEqualitiesSql[] = "SELECT oid FROM pg_operator WHERE oprname = '
 // These are values of PostgreSQL's enums RTEKind, SubLinkType and ParamKind.
 constexpr Bytes kRelationEntry = "0", kSubqueryEntry = "1", kCommonTableEntry = "6";
 constexpr Bytes kAnySublink = "2", kSublinkParameter = "2";
+// These are values of JoinType.
+constexpr Bytes kInnerJoin = "0", kLeftJoin = "1", kRightJoin = "3";
 // These are the first values of SQLValueFunctionOp. The others name the role or the database.
 constexpr Bytes kClockKeywords[] = {"CURRENT_DATE",      "CURRENT_TIME",      "CURRENT_TIME",
                                     "CURRENT_TIMESTAMP", "CURRENT_TIMESTAMP", "LOCALTIME",
@@ -54,6 +56,16 @@ const TreeNode& without_casts(const TreeNode& node) {
                               is_word_among(node["funcresulttype"], kIntegerTypes) &&
                               is_word_among(arguments[0]["vartype"], kIntegerTypes);
   return is_of_integers ? arguments[0] : node;
+}
+
+// Adds the sources of one side of a join, whose query has the sources `all`.
+void add_sources_of_side(const TreeNode& side, const std::vector<size_t>& all,
+                         std::set<size_t>& found) {
+  if (side.is_null()) return;
+  if (const size_t index = number_of_word(side["rtindex"]) - 1; index < all.size())
+    found.insert(all[index]);
+  add_sources_of_side(side["larg"], all, found);
+  add_sources_of_side(side["rarg"], all, found);
 }
 
 }  // namespace
@@ -121,7 +133,7 @@ void ViewWalk::visit_query(const TreeNode& query, const Scope& outer, Source res
     equate(SourceColumn{result, target["resno"].word}, column_of(target["expr"], scope));
   for (const TreeNode& part : query.parts) {
     if (part.label == "jointree") {
-      visit_conditions(part, scope);
+      visit_conditions(part, scope, {scope.sources.begin(), scope.sources.end()});
     } else if (part.label != "rtable" && part.label != "cteList") {
       visit_expression(part, scope);
     }
@@ -189,11 +201,23 @@ bool ViewWalk::is_distinct_on_key(const TreeNode& query) const {
 
 // ---- Expressions
 
+// An outer join keeps the rows of its outer side, whatever its conditions say.
+void ViewWalk::visit_join(const TreeNode& join, const Scope& scope) {
+  const std::string& kind = join["jointype"].word;
+  std::set<Source> filtered;
+  if (kind == kInnerJoin || kind == kRightJoin)
+    add_sources_of_side(join["larg"], scope.sources, filtered);
+  if (kind == kInnerJoin || kind == kLeftJoin)
+    add_sources_of_side(join["rarg"], scope.sources, filtered);
+  for (const TreeNode& part : join.parts) visit_conditions(part, scope, filtered);
+}
+
 // An equality counts only if it holds for each row, so it must not stand below an OR or a NOT.
-void ViewWalk::visit_conditions(const TreeNode& node, const Scope& scope) {
-  if (node.type.empty() || node.type == "FROMEXPR" || node.type == "JOINEXPR" ||
-      node["boolop"].word == "and") {
-    for (const TreeNode& part : node.parts) visit_conditions(part, scope);
+void ViewWalk::visit_conditions(const TreeNode& node, const Scope& scope,
+                                const std::set<Source>& filtered) {
+  if (node.type == "JOINEXPR") return visit_join(node, scope);
+  if (node.type.empty() || node.type == "FROMEXPR" || node["boolop"].word == "and") {
+    for (const TreeNode& part : node.parts) visit_conditions(part, scope, filtered);
     return;
   }
   const bool is_in = node["subLinkType"].word == kAnySublink;
@@ -201,11 +225,14 @@ void ViewWalk::visit_conditions(const TreeNode& node, const Scope& scope) {
   if (!is_equality(test)) return visit_expression(node, scope);
   const TreeNode &left = test["args"].parts[0], &right = without_casts(test["args"].parts[1]);
   visit_expression(test, scope);
-  if (!is_in) return equate(column_of(left, scope), column_of(right, scope));
+  const std::optional<SourceColumn> one = column_of(left, scope), other = column_of(right, scope);
+  if (one && filtered.contains(one->first)) link(one, other);
+  if (other && filtered.contains(other->first)) link(other, one);
+  if (!is_in) return;
   const Source listed = sources_++;
   visit_query(node["subselect"], scope, listed);
   if (right["paramkind"].word == kSublinkParameter)
-    equate(column_of(left, scope), SourceColumn{listed, right["paramid"].word});
+    link(SourceColumn{listed, right["paramid"].word}, one);
 }
 
 bool ViewWalk::is_equality(const TreeNode& node) {
@@ -250,22 +277,28 @@ std::optional<ViewWalk::SourceColumn> ViewWalk::column_of(const TreeNode& node,
 
 void ViewWalk::equate(const std::optional<SourceColumn>& one,
                       const std::optional<SourceColumn>& other) {
-  if (!one || !other) return;
-  const SourceColumn first = representative_of(*one), second = representative_of(*other);
-  if (first != second) parents_[first] = second;
+  link(one, other);
+  link(other, one);
 }
 
-ViewWalk::SourceColumn ViewWalk::representative_of(SourceColumn column) const {
-  while (parents_.contains(column)) column = parents_.at(column);
-  return column;
+void ViewWalk::link(const std::optional<SourceColumn>& from,
+                    const std::optional<SourceColumn>& to) {
+  if (from && to) links_.emplace(*from, *to);
 }
 
-bool ViewWalk::are_equal(const Read& one, const std::string& column, const Read& other,
-                         const std::string& other_column) const {
+bool ViewWalk::leads_to(const Read& one, const std::string& column, const Read& other,
+                        const std::string& other_column) const {
   const auto &numbers = one.relation->numbers, &other_numbers = other.relation->numbers;
-  return numbers.contains(column) && other_numbers.contains(other_column) &&
-         representative_of({one.source, numbers.at(column)}) ==
-             representative_of({other.source, other_numbers.at(other_column)});
+  if (!numbers.contains(column) || !other_numbers.contains(other_column)) return false;
+  std::set<SourceColumn> reached;
+  for (std::vector<SourceColumn> next = {{one.source, numbers.at(column)}}; !next.empty();) {
+    const SourceColumn at = std::move(next.back());
+    next.pop_back();
+    if (!reached.insert(at).second) continue;
+    for (auto [each, end] = links_.equal_range(at); each != end; ++each)
+      next.push_back(each->second);
+  }
+  return reached.contains({other.source, other_numbers.at(other_column)});
 }
 
 }  // namespace cobnut::store_program

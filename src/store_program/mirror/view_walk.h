@@ -45,9 +45,10 @@ class ViewWalk {
   const std::vector<Read>& reads() const { return reads_; }
   // By the OID of each function, the subject that first calls it.
   const std::map<std::string, std::string>& functions() const { return functions_; }
-  // Whether the definitions select one column as the other, or join them with `=`.
-  bool are_equal(const Read& one, const std::string& column, const Read& other,
-                 const std::string& other_column) const;
+  // Whether a row of `one` matters only where the other column has its value. That holds if the
+  // definitions select one as the other, or if an equality between them rules out rows of `one`.
+  bool leads_to(const Read& one, const std::string& column, const Read& other,
+                const std::string& other_column) const;
 
  private:
   // What the names of one level of a query refer to.
@@ -64,7 +65,9 @@ class ViewWalk {
   void visit_query(const TreeNode& query, const Scope& outer, Source result);
   void visit_source(const TreeNode& entry, const Scope& scope, Source source);
   void visit_common_table(const TreeNode& entry, const Scope& scope, Source source);
-  void visit_conditions(const TreeNode& node, const Scope& scope);
+  void visit_join(const TreeNode& join, const Scope& scope);
+  // The conditions can rule out only rows of the `filtered` sources.
+  void visit_conditions(const TreeNode& node, const Scope& scope, const std::set<Source>& filtered);
   void visit_expression(const TreeNode& node, const Scope& scope);
   void check_clauses(const TreeNode& query, const Scope& scope, Source result);
   bool is_distinct_on_key(const TreeNode& query) const;
@@ -73,7 +76,7 @@ class ViewWalk {
 
   static std::optional<SourceColumn> column_of(const TreeNode& node, const Scope& scope);
   void equate(const std::optional<SourceColumn>& one, const std::optional<SourceColumn>& other);
-  SourceColumn representative_of(SourceColumn column) const;
+  void link(const std::optional<SourceColumn>& from, const std::optional<SourceColumn>& to);
 
   static constexpr Source kTop = 0;
 
@@ -87,7 +90,7 @@ class ViewWalk {
   std::string obstacle_;
   std::vector<Read> reads_;
   std::map<std::string, std::string> functions_;
-  std::map<SourceColumn, SourceColumn> parents_;  // the sets of equal columns, as a union-find
+  std::multimap<SourceColumn, SourceColumn> links_;  // Each column leads directly to these.
 };
 
 }  // namespace cobnut::store_program

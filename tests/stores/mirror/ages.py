@@ -168,7 +168,7 @@ def test_age_survives(fixture: MirrorFixture) -> None:
 
 
 def test_age_is_not_inherited(fixture: MirrorFixture) -> None:
-    """an age counts neither for other columns, nor beyond max-stale, nor after MAP.SYNC has promised more"""
+    """an age counts neither after other maps, nor beyond max-stale, nor after MAP.SYNC has promised more"""
     def check_refused(end: Callable[[], None], maps: Any = None) -> None:
         with items.locked():
             node.restart(end, maps or node.maps).close()
@@ -180,6 +180,10 @@ def test_age_is_not_inherited(fixture: MirrorFixture) -> None:
     await_whole(node)
     await_logged_age(node)
     check_refused(node.kill, {MAP: node.maps[MAP].replace("id,*,expires", "id,*")})
+    maps = node.maps
+    node.restart(node.kill, {}).close()
+    node.ask("DEL", "m:1")
+    check_refused(node.kill, maps)
     with items.locked():
         node.ask("MAP.CLEAR", MAP)
         until("MAP.SYNC returns", lambda: node.ask("MAP.SYNC", MAP) == b"OK")
@@ -190,6 +194,20 @@ def test_age_is_not_inherited(fixture: MirrorFixture) -> None:
     node.kill()
     pass_bound()
     check_refused(node.kill)
+
+
+def test_age_beside_writes(fixture: MirrorFixture) -> None:
+    """a pending write-behind does not cost the age, even while an open transaction delays the stream"""
+    items = fixture.create()
+    node = fixture.mirror(f"{BEHIND} write-delay 1h", *DURABLE)
+    await_whole(node)
+    await_logged_age(node)
+    node.ask("HSET", "m:5", "price", 77)
+    items.sql("BEGIN; SELECT pg_current_xact_id()")
+    node.restart(node.kill).close()
+    node.await_store(mirror_serving=1, following=0)
+    assert steady_prices(node.ask(*STEADY_SEARCH))[5] == 77
+    items.sql("COMMIT")
 
 
 def test_group(fixture: MirrorFixture) -> None:
@@ -256,10 +274,13 @@ def test_refused_writes(fixture: MirrorFixture) -> None:
     node = fixture.mirror(THROUGH)
     await_whole(node)
     client = fixture.connect(node)
-    with steady_searches(fixture, node):
+    with steady_searches(fixture, node, in_transactions=False):
         for _ in range(100):
             client.expect("HINCRBY m:1 price -5", "STORE *")
-    script(client, f"{SYNC} \n HGET m:1 price -> 1")
+    await_whole(node)
+    client.expect("HINCRBY m:1 price -5", "STORE *")
+    with items.locked():
+        until("the write is undone", lambda: steady_prices(node.ask(*STEADY_SEARCH))[1] == 1)
     node.kill()
 
     node = fixture.mirror(f"{BEHIND} write-delay 1h")

@@ -191,8 +191,8 @@ def test_mirrored_enum_keys(fixture: MirrorFixture) -> None:
         CREATE TABLE t (mood mood, id int, body text, PRIMARY KEY (mood, id)); CREATE PUBLICATION cobnut FOR TABLE t""")
     node, _ = fixture.serve_maps(map_of(f"{database.source} table t", MIRROR))
     create_index(node, "mood TAG id NUMERIC")
-    for statement in ("INSERT INTO t VALUES ('sad', 1, 'a'), ('sad', 2, 'b')", "UPDATE t SET mood = 'glad' WHERE id = 2",
-                      "ALTER TYPE mood RENAME VALUE 'sad' TO 'calm'"):
+    for statement in ("INSERT INTO t VALUES ('sad', 1, 'a'), ('sad', 2, 'b')",
+                      "UPDATE t SET mood = 'glad' WHERE id = 2", "ALTER TYPE mood RENAME VALUE 'sad' TO 'calm'"):
         database.sql(statement)
         await_whole(node)
         assert groups_of(node, "mood") == sorted(database.sql("SELECT mood, count(*) FROM t GROUP BY mood"))

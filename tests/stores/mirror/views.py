@@ -5,10 +5,11 @@ import time
 from typing import Any
 
 from tests.harness import until
-from tests.harness.fixtures.stores import StoreNode
-from tests.harness.requests import fields_of
+from tests.harness.fixtures.stores import StoreNode, map_of
+from tests.harness.requests import fields_of, script
 
 from .fixture import MIRROR, MirrorFixture, answer, answered, check_equal
+from .rules import await_whole
 
 MAX_STALE_S = 6  # A pass over twenty rows must fit into a third of it, however busy the machine is.
 JOIN = "SELECT t.id, b.discount AS n FROM t JOIN {} b ON b.id = t.brand"
@@ -22,6 +23,10 @@ POSTGRES_VIEWS: Views = {
     "joined": (JOIN.format("brand"), "t.id,brand.id", "compare"),
     "called": (JOIN.format("all_brands()"), "t.id", "compare"),
     "frozen": (JOIN.format("snapshot"), "t.id", "compare"),
+    "beside": ("SELECT t.id, sum(o.price) AS n FROM t JOIN t o ON o.brand = t.brand"
+              " LEFT JOIN t k ON k.id = t.id AND k.id = o.id GROUP BY t.id", "t.id", "compare"),
+    "unless": ("SELECT t.id, sum(o.price) AS n FROM t JOIN t o ON o.brand = t.brand WHERE NOT EXISTS"
+               " (SELECT FROM t k WHERE k.id = t.id AND k.id = o.id AND k.n < 0) GROUP BY t.id", "t.id", "compare"),
     "plain": ("SELECT id, price AS n FROM t", "t.id", "follow"),
     "snapshot": ("", "", "poll")}
 MYSQL_VIEWS: Views = {name: (POSTGRES_VIEWS[name][0], "", "poll") for name in ("clock", "ranked", "best", "joined")}
@@ -122,6 +127,18 @@ def test_mariadb_sync(fixture: MirrorFixture) -> None:
 def test_mariadb_bound(fixture: MirrorFixture) -> None:
     """the same after max-stale"""
     check_bound(fixture, "mysql")
+
+
+def test_mariadb_beside_writes(fixture: MirrorFixture) -> None:
+    """a pass finds a commit to a row that has a pending write to another column"""
+    shop = Shop(fixture, "mysql")
+    node, client = fixture.serve_maps(
+        map_of(shop.database.fields("t", "id,(n,price)"), f"{MIRROR} write behind write-delay 1h"))
+    await_whole(node)
+    client.expect("HINCRBY m:1 n 1", "2")
+    for price in (50, 60):
+        shop.database.sql(f"UPDATE t SET price = {price} WHERE id = 1")
+        script(client, f"MAP.SYNC m:* -> OK \n HMGET m:1 n price -> [2 {price}]")
 
 
 def test_sqlite_views_sync(fixture: MirrorFixture) -> None:
