@@ -26,7 +26,7 @@ def back_up(operator: Operator, server: Server, way: int = 0) -> str:
 def restore(operator: Operator, server: Server, name: str, way: int = 0) -> None:
     operator.pass_week()
     operator.set(name=name)
-    operator.follow(blocks_of(BACKUP, "Restoring")[way], server)
+    operator.follow(blocks_of(BACKUP, "Restoring a stopped server")[way], server)
 
 
 def check_weeks(operator: Operator, server: Server, way: int) -> None:
@@ -64,6 +64,20 @@ def test_snapshot(fixture: Fixture) -> None:
     operator = Operator(fixture)
     for flags in (["--save", "3600 1"], WITH_AOF):
         check_weeks(operator, start_server(fixture, fixture.binary, flags=flags), way=1)
+
+
+def test_restore_into_running_master(fixture: Fixture) -> None:
+    """a backup and a snapshot bring their values back to a master and its replica, and later keys stay"""
+    operator, master = Operator(fixture), start_server(fixture, fixture.binary, flags=WITH_AOF)
+    replica = start_server(fixture, fixture.binary, master)
+    for way, ending in enumerate(("", ".rdb")):
+        master.order("MSET", "changed", way, "deleted", way)
+        operator.set(name=back_up(operator, master, way) + ending)
+        master.order("MSET", "changed", "wrong", "later", "key")
+        assert master.ask("DEL", "deleted") == 1
+        operator.follow(blocks_of(BACKUP, "Restoring into a running server")[0], master, {6379: master})
+        until("the replica has the restored values",
+              lambda: replica.ask("MGET", "changed", "deleted", "later") == [b"%d" % way, b"%d" % way, b"key"])
 
 
 def test_restore_in_cluster(fixture: Fixture, backup_count: int = 0) -> None:
