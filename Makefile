@@ -119,6 +119,9 @@ check-paths install-files uninstall: export ROOT = $(DESTDIR)$(PREFIX)
 check-paths install-files uninstall: export CONFIG = $(DESTDIR)$(SYSCONFDIR)/cobnut
 # Below ~/.local it is a service of that user, whose systemd looks in share; elsewhere one of the system.
 SCOPE = $(if $(filter %/.local,$(PREFIX)),user,system)
+# The manual and the users' pages that it links to. They keep their paths below share/doc/cobnut/manual, so that links work.
+MANUAL = README.md LICENSE $(shell find docs -type f) $(wildcard conf/*.toml redis-compat/*.md) conf/README.md conf/kubernetes.yaml \
+  conf/chart/README.md src/store_program/OWN_STORE.md tools/pack/README.md .github/SECURITY.md
 SERVICE = $(if $(filter user,$(SCOPE)),share,lib)/systemd/$(SCOPE)/cobnut.service
 
 # The service names PREFIX and SYSCONFDIR, and systemd gives a meaning to many characters.
@@ -135,6 +138,8 @@ install-files: check-paths
 	@install -D -m 644 conf/cobnut.bash "$$ROOT/share/bash-completion/completions/cobnut"
 	@install -D -m 644 conf/reference.toml "$$ROOT/share/doc/cobnut/reference.toml"
 	@install -D -m 644 conf/durable.toml "$$ROOT/share/doc/cobnut/durable.toml"
+	@rm -rf "$$ROOT/share/doc/cobnut/manual"
+	@for file in $(MANUAL); do install -D -m 644 $$file "$$ROOT/share/doc/cobnut/manual/$$file" || exit; done
 	@test $(SCOPE) = user || install -D -m 644 conf/systemd/sysusers.conf "$$ROOT/lib/sysusers.d/cobnut.conf"
 	@install -D -m 644 conf/systemd/$(SCOPE)/cobnut.service "$$ROOT/$(SERVICE)"
 	@sed -i 's|/usr/local/etc/|$(SYSCONFDIR)/|; s|/usr/local/bin/|$(PREFIX)/bin/|' "$$ROOT/$(SERVICE)"
@@ -145,6 +150,7 @@ uninstall: check-paths ## remove what `make install` with the same PREFIX instal
 	  "$$ROOT/share/doc/cobnut/reference.toml" "$$ROOT/share/doc/cobnut/durable.toml" \
 	  "$$ROOT/lib/sysusers.d/cobnut.conf" "$$ROOT/$(SERVICE)" \
 	  "$$ROOT/bin/cobnut-store" "$$ROOT/include/cobnut/store.h" "$$ROOT/share/doc/cobnut/file_store.c"
+	@rm -rf "$$ROOT/share/doc/cobnut/manual"
 	@if cmp -s conf/cobnut.toml "$$CONFIG/cobnut.toml"; then rm "$$CONFIG/cobnut.toml"; fi
 	@rmdir --ignore-fail-on-non-empty "$$ROOT/share/doc/cobnut" "$$ROOT/include/cobnut" "$$CONFIG" 2>/dev/null || true
 

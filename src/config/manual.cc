@@ -113,7 +113,9 @@ std::string manual_page() {
     if (!option.doc.empty()) out += "Value: " + troff(option_allowed(option)) + ".\n";
     out += "Default: " + troff(default_text(option)) + ".\n";
   }
-  return out + manual_of_maps() + ".SH SEE ALSO\n.BR redis\\-cli (1)\n";
+  return out + manual_of_maps() +
+         ".SH SEE ALSO\n.BR redis\\-cli (1)\n.PP\n"
+         "The manual is in \\fIshare/doc/cobnut/manual\\fR, below the installation's prefix.\n";
 }
 
 std::string bash_completion() {

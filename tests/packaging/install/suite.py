@@ -14,7 +14,7 @@ import subprocess
 import time
 import unittest
 
-from tests.harness import HOST, ROOT, Fixture, Runner, Server, Suite, crashes, resp, until
+from tests.harness import HOST, ROOT, Fixture, Runner, Server, Suite, crashes, manual, resp, until
 from tests.harness.marks import needs
 from tests.harness.needs import library, program
 from tests.harness.runner import tests_in
@@ -147,6 +147,7 @@ class InstallTest(Fixture, unittest.TestCase):
         self.check_stores(self.path("root/usr"))
         self.assertEqual(read(self.path("root/usr/share/doc/cobnut/durable.toml")), read(ROOT, "conf/durable.toml"))
         self.check_crash_report(self.path("root/usr/bin/cobnut"))
+        manual.check_installed(self.path("root/usr"))
 
         version = output("dpkg-deb", "-f", package, "Version").strip()
         self.assertRegex(version, r"\+\d{8}\.\d{6}$")

@@ -9,7 +9,7 @@ import subprocess
 import threading
 from pathlib import Path
 
-from tests.harness import HOST, WAIT_SECONDS, until
+from tests.harness import HOST, WAIT_SECONDS, manual, until
 from tests.harness.certificates import Authority
 from tests.harness.http_store import HttpStore
 from tests.harness.postgres import Postgres
@@ -47,6 +47,12 @@ def test_starts(chroot: Chroot) -> None:
     assert b"LD_" not in Path(f"/proc/{server.pid}/environ").read_bytes()
     assert server.info("server")["executable"] == COBNUT
     server.terminate()
+
+
+def test_manual(chroot: Chroot) -> None:
+    """The tarball has the manual, with the pages that it links to."""
+    unpack(chroot)
+    manual.check_installed(chroot.outside(HOME))
 
 
 def test_lone_launcher(chroot: Chroot) -> None:
