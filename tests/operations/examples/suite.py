@@ -15,7 +15,7 @@ from tests.harness.needs import library, program
 from tests.harness.postgres import POSTGRES
 from tests.harness.runner import named, tests_in
 
-from . import deployments, restores, sentinels, switches
+from . import claims, deployments, restores, sentinels, switches
 from .terminal import Terminal
 
 
@@ -53,7 +53,7 @@ def tutorial(fixture: Fixture) -> None:
         assert os.listdir(source) == ["build"]
 
 
-SUITE = Suite(__doc__, named([tutorial, readme]) | tests_in(sentinels, restores, switches, deployments),
+SUITE = Suite(__doc__, named([tutorial, readme]) | tests_in(sentinels, restores, switches, deployments, claims),
               jobs=4, seconds=35)
 
 
