@@ -245,38 +245,38 @@ def test_production_takes_its_data_back(fixture: ArchiveFixture) -> None:
     assert not restored_as(production)
 
 
-def guests_during_outage(fixture: ArchiveFixture, production: LogNode, *kinds: str) -> list[LogNode]:
-    """They reach the archive by another path, so they find production silent and take over."""
-    url = fixture.volume / "archive"
-    guests = [fixture.spare() for _ in kinds]
-    for kind, guest in zip(kinds, guests):
-        if kind == "restored":
-            restore(fixture.binary, url, guest.folder)
-        guest.flags = [*guest.flags, "--archive-url", str(url), "--archive-interval", INTERVAL]
-        guest.restart(guest.kill, production.maps).close()
-    for guest in guests:
-        await_archived(guest)
-    return guests
+def guest_during_outage(fixture: ArchiveFixture, production: LogNode, is_restored: bool = True) -> LogNode:
+    """It reaches the archive by another path, so it finds production silent and takes over."""
+    url, guest = fixture.volume / "archive", fixture.spare()
+    if is_restored:
+        restore(fixture.binary, url, guest.folder)
+    guest.flags = [*guest.flags, "--archive-url", str(url), "--archive-interval", INTERVAL]
+    guest.restart(guest.kill, production.maps).close()
+    await_archived(guest)
+    return guest
 
 
 @sanitized
-def test_owner_returns_to_the_bucket(fixture: ArchiveFixture) -> None:
-    """servers that took over while production lacked only the bucket become copies, and never get its name"""
+def test_owner_returns_to_the_bucket(fixture: ArchiveFixture, is_restored: bool = True) -> None:
+    """a server that took over while production lacked only the bucket becomes a copy, and never gets its name"""
     database = database_of(fixture, "sqlite")
     production = fixture.archiving(maps=map_of(database.fields(), THROUGH))
     check_writes(production, database, "first")
     await_archived(production)
     with fixture.away():
-        guests = guests_during_outage(fixture, production, "restored", "empty")
+        guest = guest_during_outage(fixture, production, is_restored)
         check_writes(production, database, "second")
-    for guest in guests:
-        until(f"{guest.name} only reads", lambda: restored_as(guest) == "copy")
+    until("the guest only reads", lambda: restored_as(guest) == "copy")
     production.terminate()
-    for guest in guests:
-        guest.restart(guest.kill).close()
-        assert WAY_OUT in str(guest.ask("SET", "m:1", "guest"))
+    guest.restart(guest.kill).close()
+    assert WAY_OUT in str(guest.ask("SET", "m:1", "guest"))
     production.restart(production.kill).close()
     check_writes(production, database, "last")
+
+
+def test_owner_returns_beside_an_empty_guest(fixture: ArchiveFixture) -> None:
+    """the same holds for a server that has started empty"""
+    test_owner_returns_to_the_bucket(fixture, is_restored=False)
 
 
 def test_guest_during_outage(fixture: ArchiveFixture) -> None:
@@ -284,7 +284,7 @@ def test_guest_during_outage(fixture: ArchiveFixture) -> None:
     production = fixture.archiving()
     before = fixture.archived_point(production)
     with fixture.away():
-        guest, = guests_during_outage(fixture, production, "restored")
+        guest = guest_during_outage(fixture, production)
         guest.order("SET", "who", "guest")
         idle = fixture.point(production)
         fixture.write(production)
