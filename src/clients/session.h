@@ -46,6 +46,7 @@ class Session : public SessionState {
   // turn.
   void consume_request() {
     input.consume(parser.consumed());
+    requests_taken++;
     if (!input.has_big_args()) [[likely]]
       return;
     parser.reset();
@@ -169,12 +170,19 @@ class Session : public SessionState {
   }
 
   std::shared_ptr<ClientInfo> info_;
-  // Last and small, so that Connection's own fit after them.
-  bool queueing_ = false;
-  bool subscribed_ = false;
-  bool may_be_refused_ = false;
-  bool has_chosen_next_ = false;
-  bool keeps_pushes_ = false;
+
+  // The fields below are last and small, so that Connection's own fit after them.
+ public:
+  // -- for executor/stats/request_clock.h
+  uint32_t requests_taken = 0;     // They have left the input, and their time has not been counted.
+  uint8_t flushed_in = UINT8_MAX;  // the serial number of the loop's work that last answered it
+
+ private:
+  bool queueing_ : 1 = false;
+  bool subscribed_ : 1 = false;
+  bool may_be_refused_ : 1 = false;
+  bool has_chosen_next_ : 1 = false;
+  bool keeps_pushes_ : 1 = false;
   TrackedReads tracked_reads_ : 4 = TrackedReads::kNone;
   ReplyMode replies_ : 4 = ReplyMode::kOn;
 };

@@ -118,6 +118,9 @@ class SessionState {
   bool large_replies : 1 = false;
   // One of its requests has failed as a reader, so those of its next batch share no shard.
   bool reads_exclusively : 1 = false;
+  bool is_timed : 1 = false;  // RequestClock has a record of it
+  // With kDeferred: the command waits by its nature, as SAVE and MIGRATE do.
+  bool waits_by_choice : 1 = false;
   bool in_turn = false;          // at the end of the turn the executor writes its output
   bool output_withheld = false;  // ReplyGate holds its output, although a command may run or wait
 

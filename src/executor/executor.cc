@@ -53,6 +53,7 @@ void Executor::refuse_queued() {
 bool Executor::run_turn(int64_t clock_ms) {
   server_.options.announce(home_.index);
   home_.counters.turns.add();
+  home_.requests.begin_work();
   active_ms_ = clock_ms;
   ScanPace::begin_turn();
   home_.locks.set_clock(clock_ms);
@@ -95,6 +96,7 @@ void Executor::end_of_turn() {
     if (session.closing)
       session.input.consume(session.input.unread().size());  // discard the input without running it
     session.settle_input();
+    home_.requests.note_flushed(session);
     const size_t unread = session.input_bytes();
     session.info().input_bytes.store(unread, std::memory_order_relaxed);
     session.info().output_bytes.store(session.output.bytes(), std::memory_order_relaxed);
@@ -107,6 +109,7 @@ void Executor::end_of_turn() {
       flusher_.close(session);
     }
   }
+  home_.requests.end_turn();
   home_.sessions.clear_touched();
   home_.arena.reset();
   home_.clock.publish_monitor_lines();
@@ -308,6 +311,7 @@ void Executor::take_back(std::span<Request> requests) {
   if (requests.empty()) return;
   Session& session = *requests.front().session;
   session.input.unconsume(requests.front().text);
+  session.requests_taken -= static_cast<uint32_t>(requests.size());
   session.parser.reset();
   std::move(&requests.back() + 1, batch_ + batch_size_, requests.data());
   batch_size_ -= requests.size();
@@ -319,6 +323,7 @@ void Executor::retry_exclusive(const Request& request) {
   Session& session = *request.session;
   take_back(requests_after(request));
   session.input.unconsume(request.text);
+  session.requests_taken--;
   session.parser.reset();
   session.reads_exclusively = true;
   home_.sessions.ready(session);

@@ -12,13 +12,15 @@ HomeLoop::HomeLoop(Server& its_server, size_t loop_index, Mailbox& its_mailbox, 
       mailbox(its_mailbox),
       counters(server.counters[index]),
       clock(server, index),
+      requests(server.stats[index].requests, sessions),
       locks(server, mailbox, counters),
-      postponed(server, sessions),
-      gate(server, mailbox, sessions, flusher, counters),
+      postponed(server, sessions, requests),
+      gate(server, mailbox, sessions, flusher, counters, requests),
       blocked(server, mailbox, sessions, clock, counters) {}
 
 void HomeLoop::complete(Session& session, Output& reply) {
   session.resume();
+  requests.end_wait(session);
   begin_skipped_reply(session);
   end_one_shot_modes(session);
   sessions.answer(session, reply);
@@ -44,6 +46,7 @@ void HomeLoop::wake_due(int64_t now_ms) {
 void HomeLoop::forget(Session& session) {
   using State = Session::State;
   ASSERT(session.state() != State::kDeferred && session.state() != State::kBlocked);
+  requests.forget(session);
   if (session.state() == State::kPostponed) postponed.forget(session);
   gate.forget(session);
   sessions.forget(session);

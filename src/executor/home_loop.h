@@ -1,5 +1,5 @@
 // The state of a client's own event loop that its commands use (ClientInfo::home). It holds the
-// loop's clock, its lists of sessions, and the four ways in which a client can wait:
+// loop's clocks, its lists of sessions, and the four ways in which a client can wait:
 //
 //   postponed  before a command: the request stays in the input (waits/pause_reason.h)
 //   blocked    inside a command: for a key, for replicas or for the disk
@@ -17,6 +17,7 @@
 #include "executor/batch/ready_sessions.h"
 #include "executor/locks/batch_locks.h"
 #include "executor/stats/command_clock.h"
+#include "executor/stats/request_clock.h"
 #include "executor/tasks/task_scheduler.h"
 #include "executor/waits/blocked_clients.h"
 #include "executor/waits/postponed_requests.h"
@@ -55,6 +56,7 @@ struct HomeLoop {
   Arena arena;  // scratch memory, reset after each turn of the loop
   ReadySessions sessions;
   CommandClock clock;
+  RequestClock requests;
   BatchLocks locks;
   // The shard locks of the script that holds the script lock, when that script runs on this loop.
   CommandLocks* script_shards = nullptr;

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "metrics/map_metrics.h"
 #include "metrics/metric_table.h"
+#include "metrics/request_report.h"
 
 namespace cobnut {
 namespace {
@@ -28,6 +29,7 @@ std::string module_lines(const Stats&);
 std::string command_lines(const Stats& stats);
 std::string error_lines(const Stats& stats);
 std::string latency_lines(const Stats& stats);
+std::string request_lines(const Stats& stats);
 std::string map_lines(const Stats& stats);
 std::string index_lines(const Stats& stats);
 std::string keyspace_lines(const Stats& stats);
@@ -46,6 +48,7 @@ constexpr Section kSections[] = {
     {"Commandstats", info_section::kCommandstats, command_lines},
     {"Errorstats", info_section::kErrorstats, error_lines},
     {"Latencystats", info_section::kLatencystats, latency_lines},
+    {"Requests", info_section::kRequests, request_lines},
     {"Cluster", info_section::kCluster},
     {"Failover", info_section::kFailover, peer_lines},
     {"Maps", info_section::kMaps, map_lines},
@@ -166,6 +169,10 @@ std::string latency_lines(const Stats& stats) {
     lines += "\r\n";
   }
   return lines;
+}
+
+std::string request_lines(const Stats& stats) {
+  return stats.requests ? request_info_lines(*stats.requests) : "";
 }
 
 std::string replica_lines(const ServerStats& stats) {

@@ -27,6 +27,11 @@ constexpr OtherInfoLine kOtherInfoLines[] = {
     {"errorstats", "errorstat_<code>", "the `count` of error replies with this code"},
     {"latencystats", "latency_percentiles_usec_<command>",
      "the percentiles in latency-tracking-info-percentiles, in microseconds"},
+    {"requests", "request_percentiles_usec",
+     "the median, p99 and p99.9 of the microseconds from a request's arrival to its reply"},
+    {"requests", "request_part_<part>",
+     "the microseconds that all requests (`usec`) and the slow ones (`slow_usec`) have spent on "
+     "[this part](../operating/slow.md#what-requests-wait-for)"},
     {"failover", "failover_peer<n>",
      "the `host`, `port` and `id` of an entry of failover-peers, its `role` (master, replica, "
      "voter "

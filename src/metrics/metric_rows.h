@@ -38,6 +38,7 @@ std::span<const Metric> replication_rows();  // the section "Replication" of INF
 std::span<const Metric> settings_metrics();  // a part of the section "Server"
 std::span<const Metric> tier_metrics();      // the section "Tier"
 std::span<const Metric> failover_metrics();  // the section "Failover"
+std::span<const Metric> request_metrics();   // the section "Requests"
 std::span<const Metric> archive_metrics();   // the end of the section "Persistence"
 
 }  // namespace cobnut::metric_rows

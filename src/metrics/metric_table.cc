@@ -590,6 +590,7 @@ std::span<const Metric> metric_table() {
     insert(std::ranges::find(rows, "Stats", &Metric::section), archive_metrics());
     insert(std::ranges::find(rows, "CPU", &Metric::section), metric_rows::replication_rows());
     insert(std::ranges::find(rows, "Maps", &Metric::section), failover_metrics());
+    insert(std::ranges::find(rows, "Cluster", &Metric::section), request_metrics());
     insert(rows.end(), tier_metrics());
     return rows;
   }();

@@ -18,6 +18,7 @@
 #include "metrics/archive_stats.h"
 #include "metrics/failover_stats.h"
 #include "metrics/map_stats.h"
+#include "metrics/request_times.h"
 #include "metrics/search_index_stats.h"
 #include "metrics/tier_stats.h"
 
@@ -186,6 +187,8 @@ struct ServerStats {
   std::vector<Command> commands_run;
   std::vector<double> percentiles;  // which ones, 0 to 100
   std::map<std::string, uint64_t> errors_by_code;
+
+  std::optional<RequestTotals> requests;  // It has 4 KB, so only its own section fills it.
 };
 
 enum class MetricKind : uint8_t {
@@ -215,9 +218,10 @@ constexpr InfoSections kServer = 1 << 0, kClients = 1 << 1, kMemory = 1 << 2, kP
                        kStats = 1 << 4, kReplication = 1 << 5, kCpu = 1 << 6, kHotkeys = 1 << 7,
                        kModules = 1 << 8, kCommandstats = 1 << 9, kErrorstats = 1 << 10,
                        kLatencystats = 1 << 11, kCluster = 1 << 12, kMaps = 1 << 13,
-                       kSearch = 1 << 14, kTier = 1 << 15, kKeyspace = 1 << 16, kFailover = 1 << 17;
+                       kSearch = 1 << 14, kTier = 1 << 15, kKeyspace = 1 << 16, kFailover = 1 << 17,
+                       kRequests = 1 << 18;
 constexpr InfoSections kAll = UINT32_MAX;
-constexpr InfoSections kDefault = kAll & ~(kCommandstats | kLatencystats);
+constexpr InfoSections kDefault = kAll & ~(kCommandstats | kLatencystats | kRequests);
 }  // namespace info_section
 
 // The sections with these names ("server", "clients", ..., any case). "all" and "everything" stand

@@ -30,7 +30,7 @@ TEST_CASE("every metric stands in INFO, once, in its section") {
   stats.archive.state = ArchiveState::kOk;
   stats.archive.restored_as = "copy";
   stats.stop_left_ms = 0;  // and one while the server stops
-  const std::string all = info_text(stats, info_sections({}));
+  const std::string all = info_text(stats, info_section::kAll);
   for (const Metric& metric : metric_table()) {
     const std::string line = "\r\n" + std::string(metric.name) + ":";
     const size_t at = all.find(line);

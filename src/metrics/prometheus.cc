@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "metrics/map_metrics.h"
 #include "metrics/prometheus_names.h"
+#include "metrics/wait_texts.h"
 
 namespace cobnut {
 namespace {
@@ -376,25 +377,48 @@ void add_commands(Exposition& out, const ServerStats& stats) {
   }
 }
 
+void add_histogram(Exposition& out, const std::string& labels, const DurationSteps& steps,
+                   double seconds) {
+  const std::string limit = labels + (labels.empty() ? "le=\"" : ",le=\"");
+  for (size_t i = 0; i < steps.within.size(); i++) {
+    const double limit_s = static_cast<double>(DurationSteps::kLimitsUs[i]) / 1e6;
+    out.sample(steps.within[i], limit + format_double(limit_s) + "\"", "_bucket");
+  }
+  out.sample(steps.total, limit + "+Inf\"", "_bucket");
+  out.sample(seconds, labels, "_sum");
+  out.sample(steps.total, labels, "_count");
+}
+
 void add_histograms(Exposition& out, const ServerStats& stats, const ScrapeStats& more) {
-  std::vector<std::string> limits;
-  limits.reserve(DurationSteps::kLimitsUs.size());
-  for (const uint64_t us : DurationSteps::kLimitsUs)
-    limits.push_back(",le=\"" + format_double(static_cast<double>(us) / 1e6) + "\"");
   out.begin("cobnut_command_seconds", "histogram",
             "duration of calls by `cmd`, in 12 buckets from 10 microseconds to 1 second; needs "
             "latency-tracking");
   for (const CommandRun& command : stats.commands_run) {
     const auto found = more.durations.find(command.name);
     if (found == more.durations.end()) continue;
-    const DurationSteps& steps = found->second;
-    const std::string labels = labels_of({{"cmd", command.name}});
-    for (size_t i = 0; i < limits.size(); i++)
-      out.sample(steps.within[i], labels + limits[i], "_bucket");
-    out.sample(steps.total, labels + ",le=\"+Inf\"", "_bucket");
-    out.sample(seconds_of(command), labels, "_sum");
-    out.sample(steps.total, labels, "_count");
+    add_histogram(out, labels_of({{"cmd", command.name}}), found->second, seconds_of(command));
   }
+}
+
+void add_requests(Exposition& out, const RequestTotals& requests) {
+  const auto add_parts = [&](const char* name, Bytes help, const TimeParts& us) {
+    out.begin(name, "counter", help);
+    for (size_t i = 0; i < kWaitKinds; i++) {
+      out.sample(static_cast<double>(us.values[i]) / 1e6,
+                 labels_of({{"part", kWaitTexts[i].label}}));
+    }
+  };
+  const TimeParts all_us = requests.all().us;
+  out.begin("cobnut_request_seconds", "histogram",
+            "time from a request's arrival to its reply, in 12 buckets from 10 microseconds to 1 "
+            "second");
+  add_histogram(out, "", DurationSteps(requests.durations),
+                static_cast<double>(all_us.total()) / 1e6);
+  add_parts("cobnut_request_part_seconds_total",
+            "time of all requests, by the `part`: their execution, or what they waited for",
+            all_us);
+  add_parts("cobnut_slow_request_part_seconds_total",
+            "time of the requests that took 100 ms or longer, by the `part`", requests.slow().us);
 }
 
 void add_all_metrics(Exposition& out, const ServerStats& stats, const ScrapeStats& more) {
@@ -413,6 +437,7 @@ void add_all_metrics(Exposition& out, const ServerStats& stats, const ScrapeStat
   add_slow_events(out, more);
   add_commands(out, stats);
   add_histograms(out, stats, more);
+  if (stats.requests) add_requests(out, *stats.requests);
 }
 
 }  // namespace
@@ -440,6 +465,7 @@ std::vector<PrometheusFamily> prometheus_families() {
   stats.tier.state = TierState::kOk;
   stats.archive.state = ArchiveState::kOk;
   stats.failover = FailoverStats{};
+  stats.requests = RequestTotals{};
   std::vector<PrometheusFamily> families;
   Exposition out(&families);
   add_all_metrics(out, stats, {});

@@ -1,7 +1,8 @@
 // What a request waits for, if its client has not asked for the wait.
 //
-// No request reads a clock for this. Each loop takes a census of its waiting requests on its timer,
-// and counts those that it has met several times in a row.
+// The time of an answered request is split by these kinds (executor/stats/request_clock.h). To find
+// the requests that still wait, each loop takes a census on its timer, and counts those that it has
+// met several times in a row.
 #pragma once
 
 #include <array>
@@ -13,8 +14,8 @@ namespace cobnut {
 
 enum class WaitKind : uint8_t {
   kStripe,
-  kScript,  // its own script, which is running
-  kThread,  // counts threads that stand still, since nobody knows how many requests they have
+  kExecution,  // Its own command is running. A census meets only scripts in this state.
+  kThread,     // Its loop does other work. A census counts threads that stand still, not requests.
   kPause,
   kFailover,
   kLease,
@@ -30,7 +31,7 @@ enum class WaitKind : uint8_t {
 constexpr size_t kWaitKinds = static_cast<size_t>(WaitKind::kTier) + 1;
 
 inline constexpr auto kWaitKindNames = std::to_array<std::string_view>(
-    {"locked keys", "running script", "busy thread", "client pause", "failover", "lease", "disk",
+    {"locked keys", "execution", "busy thread", "client pause", "failover", "lease", "disk",
      "replicas", "eviction", "search index", "slot migration", "subscribers", "store", "tier"});
 static_assert(kWaitKindNames.size() == kWaitKinds);
 

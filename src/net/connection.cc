@@ -97,6 +97,7 @@ Stream::Owner::Room Connection::on_room() {
 
 void Connection::on_read(size_t bytes) {
   HomeLoop& home = thread().home();
+  home.requests.begin_work();
   input.received(home.arena, bytes);
   home.counters.net_input_bytes.add(bytes);
   home.counters.reads.add();

@@ -88,6 +88,7 @@ bool LoopThread::before_poll() {
   if (stopping_) finish_stop();
   const int64_t wake_ms = home().next_wake_ms();
   loop_.set_alarm(cold_ ? std::min(wake_ms, submit_reads()) : wake_ms);
+  if (home().requests.end_work()) return false;
   if (executor_.has_work() || background_.has_visits_left() || background_.rss_guard.has_debt())
     return false;
   const int64_t busy_poll_us = server_.options.current().busy_poll_us;
@@ -98,6 +99,7 @@ bool LoopThread::before_poll() {
 
 void LoopThread::after_poll() {
   awake();
+  home().requests.begin_work();
   if (is_dormant_.load(std::memory_order_relaxed)) end_dormancy();
   if (server_.pages.has_surplus()) server_.pages.relieve();
   if (!discarded_blocks().empty()) discarded_blocks().step();  // it goes as fast as more comes in

@@ -7,6 +7,7 @@
 #include "command_api/arguments.h"
 #include "commands/families.h"
 #include "commands/server/server_stats.h"
+#include "metrics/request_report.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -70,12 +71,15 @@ std::string event_line(const std::string& name, const LatencyEvent& event) {
 }
 
 std::string latency_report(const Options& options,
-                           const std::map<std::string, LatencyEvent, std::less<>>& events) {
+                           const std::map<std::string, LatencyEvent, std::less<>>& events,
+                           bool has_requests) {
   if (options.latency_monitor_threshold == 0)
-    return "Latency is not monitored: CONFIG SET latency-monitor-threshold <milliseconds> switches "
-           "it on.\n";
+    return std::string(has_requests ? "The latency of single commands" : "Latency") +
+           " is not monitored: CONFIG SET latency-monitor-threshold <milliseconds> switches it "
+           "on.\n";
   if (events.empty())
-    return "Nothing has taken " + std::to_string(options.latency_monitor_threshold) +
+    return (has_requests ? "No command or background job has run for " : "Nothing has taken ") +
+           std::to_string(options.latency_monitor_threshold) +
            " ms or longer (latency-monitor-threshold).\n";
   std::string report =
       "What took " + std::to_string(options.latency_monitor_threshold) + " ms or longer:\n\n";
@@ -99,9 +103,10 @@ std::string latency_report(const Options& options,
 }
 
 void cmd_latency_doctor(Context& cx, Args) {
-  const std::string report =
-      latency_report(cx.server.options.current(), cx.server.latency.events());
-  cx.reply.verbatim(report, "txt");
+  const std::string requests = request_report(gather_request_times(cx.server));
+  const std::string spikes =
+      latency_report(cx.server.options.current(), cx.server.latency.events(), !requests.empty());
+  cx.reply.verbatim(requests.empty() ? spikes : requests + "\n" + spikes, "txt");
 }
 
 // -- LATENCY HISTOGRAM
@@ -147,7 +152,7 @@ void cmd_latency_histogram(Context& cx, Args args) {
 void cmd_latency_help(Context& cx, Args) {
   constexpr Bytes kLines[] = {
       "DOCTOR",
-      "    What the spikes say, and what may help.",
+      "    What slow requests have waited for, what the spikes say, and what may help.",
       "GRAPH <event>",
       "    The spikes of an event, drawn.",
       "HISTOGRAM [<command> ...]",

@@ -148,8 +148,8 @@ TEST_CASE("INFO chooses sections") {
     return std::ranges::count(text, '#');
   };
   CHECK_EQ(headings("info default"), 15);
-  CHECK_EQ(headings("info all nosuch"), 17);
-  CHECK_EQ(headings("info cpu everything"), 17);
+  CHECK_EQ(headings("info all nosuch"), 18);
+  CHECK_EQ(headings("info cpu everything"), 18);
   CHECK_EQ(headings("info SERVER server"), 1);
   CHECK(server.run("info keyspace CLUSTER").starts_with("\"# Cluster\\x0d\\x0acluster_enabled:0"));
 }

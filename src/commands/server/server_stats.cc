@@ -509,6 +509,7 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kClients | in::kMemory)) gather_clients(server, stats);
   if (shown(in::kCommandstats | in::kLatencystats))
     gather_commands(server, shown(in::kLatencystats), stats);
+  if (shown(in::kRequests)) stats.requests = gather_request_times(server);
   if (shown(in::kErrorstats)) gather_errors(server, stats);
   if (shown(in::kClients)) gather_pause(server, stats);
   if (shown(in::kClients | in::kMemory | in::kStats | in::kCluster)) gather_cluster(server, stats);
@@ -566,6 +567,12 @@ void reset_metrics(Server& server) {
   }
   server.sums.versions().raise_all();
   server.curves.reset_stats();
+}
+
+RequestTotals gather_request_times(const Server& server) {
+  RequestTotals totals;
+  for (const LoopStats& loop : server.stats) totals.add(loop.requests);
+  return totals;
 }
 
 std::vector<const CommandSpec*> used_commands(const Server& server) {

@@ -15,6 +15,8 @@ ServerStats gather_server_stats(Server& server, InfoSections sections);
 // CONFIG RESETSTAT: counters of events, not of what is there now.
 void reset_metrics(Server& server);
 
+RequestTotals gather_request_times(const Server& server);  // summed over all loops
+
 // The commands that some loop has counted since the start, in the order of the command table.
 std::vector<const CommandSpec*> used_commands(const Server& server);
 

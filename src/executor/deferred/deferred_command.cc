@@ -82,6 +82,7 @@ bool needs_script_lock(ScriptProof proof) {
 // The batch may still hold other shards. It unlocks them soon, without waiting for anything, so
 // this cannot be a deadlock.
 void DeferredCommands::send(const Request& request, RequestWait wait) {
+  home_.requests.begin_wait(*request.session, WaitKind::kStripe);
   if (may_yield(request)) {
     queue_script(request, std::move(wait));
     return scripts_.run_soon();
@@ -162,8 +163,9 @@ bool DeferredCommand::withdraw() {
 }
 
 void DeferredCommand::park(Signal& signal) {
-  awaited_ = request_wait_.cold.empty() || !request_wait_.fetches.empty() ? Awaited::kStore
-                                                                          : Awaited::kTier;
+  const bool asks_store = request_wait_.cold.empty() || !request_wait_.fetches.empty();
+  awaited_ = asks_store ? Awaited::kStore : Awaited::kTier;
+  home_.requests.begin_wait(session_, asks_store ? WaitKind::kStore : WaitKind::kTier);
   home_.signals.add(signal, request_wait_.until_ms, [this] { try_again(); });
 }
 
@@ -175,7 +177,7 @@ void DeferredCommand::count_long_wait(WaitCounts& counts) {
   } else if (awaited_ == Awaited::kTier) {
     kind = WaitKind::kTier;
   } else if (stage_ == DispatchStage::kSlice && taken_.load()) {
-    kind = WaitKind::kScript;
+    kind = WaitKind::kExecution;
   }
   counts[static_cast<size_t>(kind)]++;
 }
@@ -256,7 +258,8 @@ void DeferredCommand::try_again() {
       // Other pauses may last long, and other requests need the memory of the loaded values.
       if (!kMemoryPauses.has(*reason)) request_wait_.forget_cold();
       awaited_ = Awaited::kUncounted;
-      return home_.postponed.add([this] { try_again(); }, *reason);
+      return home_.postponed.add(
+          session_, [this] { try_again(); }, *reason);
     }
     if (awaits_values()) return;
     session_.resume();
@@ -281,6 +284,7 @@ bool DeferredCommand::awaits_write_through() {
     request_wait_.tickets.back()->awaited_until_ms.store(request_wait_.tickets_until_ms);
   if (ticket != nullptr && !session_.closing) {
     awaited_ = Awaited::kStore;
+    home_.requests.begin_wait(session_, WaitKind::kStore);
     home_.signals.add(*ticket, request_wait_.tickets_until_ms, [this] { reply_when_stored(); });
     return true;
   }
@@ -311,6 +315,7 @@ void DeferredCommand::reply_when_stored() {
 }
 
 void DeferredCommand::deliver() {
+  if (!withdrawn_) home_.requests.note_run(session_, took_ns_);
   if (!request_wait_.tickets.empty()) run_following_writes();
   if (must_wait_ || !request_wait_.tickets.empty()) home_.server.stores.wake_all();
   if (must_wait_) {

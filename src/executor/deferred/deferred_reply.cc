@@ -10,6 +10,7 @@ DeferredReply::DeferredReply(Context& cx, Args args)
     : session_(*cx.session), home_(session_.info().home), spec_(cx.spec), args_(args) {
   ASSERT((spec_.flags & kSolo) != 0);
   session_.defer_reply();
+  session_.waits_by_choice = true;
   if (home_ != nullptr) work_ns_ = home_->clock.defer();
 }
 
@@ -28,6 +29,7 @@ void DeferredReply::send(const Write& write) {
 }
 
 void DeferredReply::send(Output& output, Bytes error_tag) {
+  session_.waits_by_choice = false;
   home_->clock.begin_batch();  // The options may have changed since the last batch.
   session_.reply_needs.add_write(position_of_write(spec_, home_->server));
   send_deferred_reply(*home_, request(),

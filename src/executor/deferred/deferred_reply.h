@@ -35,6 +35,7 @@ namespace cobnut {
     home.server.tracking.send_pending(session);  // J4
   if (has_next) {
     append_reply(session, reply);
+    session.requests_taken++;  // RequestClock expects one unanswered request at a time.
     home.sessions.touch(session);
   } else if (session.info().key_wait != nullptr) {
     home.begin_wait(session);

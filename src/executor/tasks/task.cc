@@ -28,6 +28,8 @@ Task::Task(Context& cx, Args args, const Traits& traits)
   if (in_place_ != nullptr) return;
   request_ = deferred_.emplace(cx, args).request();
   runs_on = &home().mailbox;
+  session().waits_by_choice = false;
+  count_time_as(WaitKind::kExecution);
   if (!needs_lease(cx.spec)) return;  // Its reply shows no key.
   deferred_->require_lease();
   session().keep_pushes();
@@ -127,6 +129,10 @@ void Task::sleep_on(Signal& signal, int64_t until_ms) {
   yield();
 }
 
+void Task::count_time_as(WaitKind kind) {
+  if (may_yield()) home().requests.begin_wait(session(), kind);
+}
+
 bool Task::await(Signal& signal, int64_t until_ms) {
   DEBUG_ASSERT(!is_in_step_);
   if (!may_yield()) return signal.has_fired();
@@ -138,11 +144,18 @@ bool Task::await(Signal& signal, int64_t until_ms) {
   return ok();
 }
 
+bool Task::await_as(WaitKind kind, Signal& signal, int64_t until_ms) {
+  count_time_as(kind);
+  const bool has_fired = await(signal, until_ms);
+  count_time_as(WaitKind::kExecution);
+  return has_fired;
+}
+
 void Task::load(const ReadAhead& reads) {
   DEBUG_ASSERT(may_yield() || reads.empty());
   if (reads.empty() || !ok()) return;
   home().cold->begin(reads);
-  await(*reads.signal());
+  await_as(WaitKind::kTier, *reads.signal());
 }
 
 // ---- admission
@@ -167,7 +180,8 @@ bool Task::is_admitted() {
           pause_reason(DispatchStage::kSlice, request_, server, monotonic_clock_ms())) {
     if (pause_end_ == nullptr || pause_end_->has_fired()) {
       pause_end_ = std::make_shared<Signal>();
-      home().postponed.add([signal = pause_end_] { signal->fire(); }, *reason);
+      home().postponed.add(
+          session(), [signal = pause_end_] { signal->fire(); }, *reason);
     }
     return false;
   }
@@ -181,8 +195,10 @@ bool Task::is_admitted() {
 // A transaction is admitted only once (I36).
 bool Task::admit() {
   DEBUG_ASSERT(!is_in_step_);
-  while (may_yield() && !is_admitted() && ok())
-    await(*pause_end_, monotonic_clock_ms() + kClientCheckMs);
+  while (may_yield() && !is_admitted() && ok()) {
+    if (await(*pause_end_, monotonic_clock_ms() + kClientCheckMs))
+      count_time_as(WaitKind::kExecution);
+  }
   return ok();
 }
 
@@ -199,7 +215,9 @@ bool Task::with_lock(std::span<Shard* const> shards, const Step& step) {
   for (bool runs = false; !runs && admit();) {
     // A message lets the loop look at its sockets first.
     home().mailbox.post_call([this] { submit(this, home().mailbox); });
+    count_time_as(WaitKind::kStripe);
     Fiber::yield();  // until execute(), which has the shards
+    count_time_as(WaitKind::kExecution);
     runs = is_admitted();
     if (runs) run_step(shards, step);
     yield();  // until finished(), when they are unlocked

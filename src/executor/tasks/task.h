@@ -63,6 +63,8 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   // true only in the first case. A task that runs in place returns at once, with whether the signal
   // has fired.
   bool await(Signal& signal, int64_t until_ms = INT64_MAX);
+  // Like await(), but the time counts as a wait of this kind, and not as execution.
+  bool await_as(WaitKind kind, Signal& signal, int64_t until_ms = INT64_MAX);
   // Waits until these cold values are loaded. REQUIRES: may_yield(), or `reads` is empty.
   void load(const ReadAhead& reads);
   // Waits while the request is paused, and repeats its admission checks. Like the functions below,
@@ -112,6 +114,7 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   void yield_if_slice_over();
   // Yields once, until the signal fires or `until_ms` comes. Unlike await(), it yields even if the
   // task has failed.
+  void count_time_as(WaitKind kind);
   void sleep_on(Signal& signal, int64_t until_ms);
   void clear_error() { error_.clear(); }
 

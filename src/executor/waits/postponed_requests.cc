@@ -8,6 +8,7 @@ namespace cobnut {
 
 void PostponedRequests::add(Session& session, PauseReason reason) {
   session.postpone();
+  clock_.begin_wait(session, wait_kind_of(reason));
   session.info().blocked.postpone();
   server_.clients.count_blocked(1);
   if (empty()) reasons_ = {};
@@ -15,7 +16,8 @@ void PostponedRequests::add(Session& session, PauseReason reason) {
   reasons_.add(reason);
 }
 
-void PostponedRequests::add(std::function<void()> goes_on, PauseReason reason) {
+void PostponedRequests::add(Session& session, std::function<void()> goes_on, PauseReason reason) {
+  clock_.begin_wait(session, wait_kind_of(reason));
   if (empty()) reasons_ = {};
   others_.emplace_back(std::move(goes_on), reason);
   reasons_.add(reason);
@@ -29,6 +31,7 @@ void PostponedRequests::resume() {
   const auto others = std::exchange(others_, {});
   for (const auto& [session, reason] : std::exchange(postponed_, {})) {
     session->unpostpone();
+    clock_.end_wait(*session);
     session->info().blocked.free();
     server_.clients.count_blocked(-1);
     sessions_.ready(*session);

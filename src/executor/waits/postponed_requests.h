@@ -10,19 +10,20 @@
 
 #include "clients/pauses.h"
 #include "executor/batch/ready_sessions.h"
+#include "executor/stats/request_clock.h"
 #include "server_state/server.h"
 
 namespace cobnut {
 
 class PostponedRequests {
  public:
-  PostponedRequests(Server& server, ReadySessions& sessions)
-      : server_(server), sessions_(sessions) {}
+  PostponedRequests(Server& server, ReadySessions& sessions, RequestClock& clock)
+      : server_(server), sessions_(sessions), clock_(clock) {}
 
   void add(Session& session, PauseReason reason);
   // Postpones a deferred command or a Task, which is no longer in the input buffer. resume() calls
   // `goes_on`.
-  void add(std::function<void()> goes_on, PauseReason reason);
+  void add(Session& session, std::function<void()> goes_on, PauseReason reason);
   void resume();  // Retries all postponed requests in arrival order. They may have to wait again.
   void forget(Session& session);
   bool empty() const { return postponed_.empty() && others_.empty(); }
@@ -42,6 +43,7 @@ class PostponedRequests {
 
   Server& server_;
   ReadySessions& sessions_;
+  RequestClock& clock_;
   WithReasons<Session*> postponed_;
   WithReasons<std::function<void()>> others_;  // postponed deferred commands and tasks
   PauseSet reasons_;                           // the reasons for which requests are waiting

@@ -16,7 +16,8 @@ namespace {
 // The state of a condition. When two are combined, the higher value wins.
 struct ConditionState {
   enum class Is : uint8_t { kMet, kMetWithoutBackup, kPending, kLost } is = Is::kMet;
-  Bytes error;  // kLost: what the client is told
+  Bytes error;                      // kLost: what the client is told
+  WaitKind kind = WaitKind::kDisk;  // kPending: what the reply waits for
 };
 
 ConditionState backups_have(const Server& server, const ReplyNeeds& needs) {
@@ -26,7 +27,7 @@ ConditionState backups_have(const Server& server, const ReplyNeeds& needs) {
     case BackupState::Fate::kUnbacked:
       return {ConditionState::Is::kMetWithoutBackup};
     case BackupState::Fate::kWaits:
-      return {ConditionState::Is::kPending};
+      return {.is = ConditionState::Is::kPending, .kind = WaitKind::kReplicas};
     case BackupState::Fate::kInDoubt:
       return {ConditionState::Is::kLost, err::kIndeterminate};
   }
@@ -53,12 +54,14 @@ ConditionState disk_has(const Server& server, const ReplyNeeds& needs) {
 constexpr ConditionState (*kPositionConditions[])(const Server&, const ReplyNeeds&) = {backups_have,
                                                                                        disk_has};
 
+// If both conditions are pending, the reply counts as waiting for the disk.
 ConditionState standing_of(const Server& server, const ReplyNeeds& needs) {
   ConditionState worst;
   if (!needs.positions.any() && needs.kernel == 0) return worst;
   for (const auto condition : kPositionConditions) {
-    if (const ConditionState standing = condition(server, needs); standing.is > worst.is)
-      worst = standing;
+    const ConditionState standing = condition(server, needs);
+    if (standing.is > worst.is) worst = standing;
+    if (standing.is == ConditionState::Is::kPending) worst.kind = standing.kind;
   }
   return worst;
 }
@@ -70,9 +73,9 @@ bool has_lapsed(const ClusterState& cluster) {
 
 std::optional<WaitKind> unmet_need(const Server& server, const ReplyNeeds& needs) {
   if (needs.lease && has_lapsed(server.cluster)) return WaitKind::kLease;
-  if (standing_of(server, needs).is != ConditionState::Is::kPending) return std::nullopt;
-  const bool lacks_disk = disk_has(server, needs).is == ConditionState::Is::kPending;
-  return lacks_disk ? WaitKind::kDisk : WaitKind::kReplicas;
+  const ConditionState standing = standing_of(server, needs);
+  if (standing.is != ConditionState::Is::kPending) return std::nullopt;
+  return standing.kind;
 }
 
 // `error` replaces all that the client is owed; empty: nothing does.
@@ -122,6 +125,7 @@ bool ReplyGate::waits_for_lease(Session& session) {
     counters_.count_error(ErrorKind::kClusterDown);
     drop_replies(session, {});
   } else if (lapsed) {
+    clock_.hold_replies(session, WaitKind::kLease);
     return true;
   }
   needs.lease = false;
@@ -130,12 +134,15 @@ bool ReplyGate::waits_for_lease(Session& session) {
 
 bool ReplyGate::waits_for_position(Session& session) {
   const ReplyNeeds& needs = session.reply_needs;
+  if (needs.kernel > server_.aof.in_kernel.load())
+    clock_.write_to_disk([&] { server_.aof.hand_to_kernel(needs.kernel); });
   if (standing_of(server_, needs).is == ConditionState::Is::kMet) return false;
   bell_.arm();
   const ConditionState standing = standing_of(server_, needs);
   if (standing.is == ConditionState::Is::kPending) {
     // A session that has more to run in this turn stops after that.
     if (session.state() == Session::State::kIdle) session.await_disk();
+    clock_.hold_replies(session, standing.kind);
     return true;
   }
   if (standing.is == ConditionState::Is::kLost) {
@@ -147,12 +154,19 @@ bool ReplyGate::waits_for_position(Session& session) {
   return false;
 }
 
+bool ReplyGate::still_waits(Session& session) {
+  if (waits_for_lease(session)) return true;
+  const ConditionState standing = standing_of(server_, session.reply_needs);
+  if (standing.is != ConditionState::Is::kPending) return false;
+  clock_.hold_replies(session, standing.kind);
+  return true;
+}
+
 void ReplyGate::look() {
   if (withheld_.empty()) return;
   bell_.arm();
   for (Session* session : std::exchange(withheld_, {})) {
-    if (waits_for_lease(*session) ||
-        standing_of(server_, session->reply_needs).is == ConditionState::Is::kPending) {
+    if (still_waits(*session)) {
       withheld_.push_back(session);
       continue;
     }
@@ -163,6 +177,7 @@ void ReplyGate::look() {
     sessions_.ready(*session);
     check_turn({&session, 1});  // it may have run commands earlier in this turn
     flusher_.flush(*session);
+    if (!session->output_withheld) clock_.release_replies(*session);
   }
 }
 

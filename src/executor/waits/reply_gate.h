@@ -22,6 +22,7 @@
 #include "command_api/command.h"
 #include "command_api/request.h"
 #include "executor/batch/ready_sessions.h"
+#include "executor/stats/request_clock.h"
 #include "executor/waits/doorbell.h"
 #include "server_state/backup_state.h"
 #include "server_state/server.h"
@@ -31,11 +32,12 @@ namespace cobnut {
 class ReplyGate {
  public:
   ReplyGate(Server& server, Mailbox& mailbox, ReadySessions& sessions, Flusher& flusher,
-            LoopCounters& counters)
+            LoopCounters& counters, RequestClock& clock)
       : server_(server),
         sessions_(sessions),
         flusher_(flusher),
         counters_(counters),
+        clock_(clock),
         bell_(mailbox, [this] { look(); }) {}
 
   // Returns true if the session's output must be held back for now. The gate flushes the session
@@ -66,11 +68,13 @@ class ReplyGate {
   bool judge(Session& session);
   bool waits_for_lease(Session& session);
   bool waits_for_position(Session& session);
+  bool still_waits(Session& session);
 
   Server& server_;
   ReadySessions& sessions_;
   Flusher& flusher_;
   LoopCounters& counters_;
+  RequestClock& clock_;
   Doorbell bell_;
   std::vector<Session*> withheld_;
   // End of the lease under which this turn runs, or INT64_MAX if there is no lease to check.
