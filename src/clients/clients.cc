@@ -1,6 +1,9 @@
 #include "clients/clients.h"
 
+#include <utility>
+
 #include "acl/user.h"
+#include "base/clock.h"
 
 namespace cobnut {
 
@@ -15,8 +18,22 @@ void Clients::remove(uint64_t id) {
   MutexLock guard(mutex_);
   const auto at = clients_.find(id);
   if (at == clients_.end()) return;
-  if (at->second->peer == ClientInfo::Peer::kNone) count_.fetch_sub(1, std::memory_order_relaxed);
+  const ClientInfo& info = *at->second;
+  if (info.peer == ClientInfo::Peer::kNone) {
+    count_.fetch_sub(1, std::memory_order_relaxed);
+    if (monotonic_clock_ms() - info.connected_ms <= ShortConnections::kLifeMsMax) {
+      const std::string_view address = info.address;
+      short_connections_.add(
+          address.substr(0, address.rfind(':')),
+          {1, info.commands.get(), info.received_bytes.get() + info.sent_bytes.get()});
+    }
+  }
   clients_.erase(at);
+}
+
+ShortConnections Clients::take_short_connections() {
+  MutexLock guard(mutex_);
+  return std::exchange(short_connections_, {});
 }
 
 void Clients::set_name(ClientInfo& info, std::string name) {

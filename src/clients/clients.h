@@ -12,6 +12,7 @@
 
 #include "base/mutex.h"
 #include "clients/blocking.h"
+#include "clients/short_connections.h"
 #include "io/connected_socket.h"
 #include "metrics/counters.h"
 #include "shard/mailbox.h"
@@ -134,6 +135,7 @@ class Clients {
   std::string user_name(const ClientInfo& info);
   // In the order of their ids. A listed client may disconnect any time; its info stays readable.
   std::vector<std::shared_ptr<ClientInfo>> all();
+  ShortConnections take_short_connections();  // those that have ended since the last call
   // Calls f(const ClientInfo&) for each client, under the mutex.
   template <typename F>
   void each(F f) {
@@ -147,6 +149,7 @@ class Clients {
   std::atomic<int64_t> blocked_{0};
   Mutex mutex_;
   std::map<uint64_t, std::shared_ptr<ClientInfo>> clients_ GUARDED_BY(mutex_);
+  ShortConnections short_connections_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut

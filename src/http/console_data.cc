@@ -94,7 +94,7 @@ Json tier_json(const TierStats& tier) {
                        {"errors", tier.read_errors + tier.read_timeouts + tier.write_errors}});
 }
 
-Json verdict_json(const Diagnosis& diagnosis) {
+Json finding_json(const Diagnosis& diagnosis) {
   constexpr const char* kLevels[] = {"good", "warning", "bad"};
   constexpr size_t kSentenceBytesMax = 2048;  // It may name the peers of a failover group.
   return Json::object({{"level", kLevels[static_cast<size_t>(diagnosis.level)]},
@@ -122,13 +122,16 @@ Json sample_json(const Sample& sample) {
                        {"errors", kinds_json(sample.errors, kErrorKindNames)},
                        {"waiting", kinds_json(sample.waiting, kWaitKindNames)},
                        {"commands", Json::array(sample.commands, command)},
-                       {"durations", Json::array(sample.durations, row)}});
+                       {"durations", Json::array(sample.durations, row)},
+                       {"requests", Json::array(sample.requests, row)},
+                       {"parts", kinds_json(sample.parts, kWaitKindNames)}});
 }
 
 }  // namespace
 
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const Diagnosis& diagnosis, ClientLoads& loads, Bytes view) {
+              const Diagnosis& diagnosis, ClientLoads& loads, const ShortClients& short_clients,
+              Bytes view) {
   const auto shows = [view](Bytes name) { return view.empty() || view == name; };
   const Options& options = server.options.current();
   const std::optional<uint64_t> free_disk = free_disk_bytes(options);
@@ -138,11 +141,13 @@ Json now_json(Server& server, const ServerStats& stats, const SampleHistory& his
   return Json::object(
       {{"time", wall_clock_ms()},
        {"server", server_json(stats, options)},
-       {"verdict", verdict_json(diagnosis)},
+       {"verdict", finding_json(diagnosis)},
+       {"findings", Json::array(diagnosis.others, finding_json)},
        {"marks", Json::array(history.marks(), mark)},
        {"slow", shows("clients") ? slow_commands_json(server) : Json()},
        {"clients",
         shows("clients") ? loads.heaviest_json(server.clients, monotonic_clock_ms()) : Json()},
+       {"shortClients", shows("clients") ? short_clients.busiest_json() : Json()},
        {"maps", Json::array(stats.maps, map_json)},
        {"curves", Json::array(server.curves.stats(), curve_json)},
        {"indexes", shows("search") ? Json::array(stats.indexes, index_json) : Json()},

@@ -9,6 +9,7 @@
 #include "http/diagnosis/diagnosis.h"
 #include "http/json.h"
 #include "http/sample_history.h"
+#include "http/short_clients.h"
 #include "metrics/metric_table.h"
 #include "server_state/server.h"
 
@@ -17,7 +18,8 @@ namespace cobnut::http {
 // All that is no plot. If `view` names a view of the page, the long lists of other views are null.
 // REQUIRES: the thread may read the options.
 Json now_json(Server& server, const ServerStats& stats, const SampleHistory& history,
-              const Diagnosis& diagnosis, ClientLoads& loads, Bytes view);
+              const Diagnosis& diagnosis, ClientLoads& loads, const ShortClients& short_clients,
+              Bytes view);
 Json samples_json(const std::deque<Sample>& samples, uint64_t after_serial);
 Json map_samples_json(const std::deque<Sample>& samples, uint64_t after_serial, uint64_t map_id);
 

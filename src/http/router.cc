@@ -90,6 +90,7 @@ int64_t HttpRouter::work() {
     watch_.look(server_.counters, server_.lifecycle, now_ms);
     clients_.look(server_, now_ms);
     sampler_.sample(now_ms, clients_.latest());
+    short_clients_.add(server_.clients.take_short_connections(), now_ms);
     server_.hot_keys.set_reading(HotKeyState::kSamples,
                                  server_.options.current().http_console != AllowFrom::kNo);
     hottest_.add_second(server_.hot_keys.samples->take());
@@ -131,8 +132,8 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
     const Diagnosis diagnosis =
         diagnose_server(server_, sampler_.stats(), history_, watch_, clients_,
                         survey_.find_difference(sampler_.stats(), monotonic_clock_ms()));
-    const Json now =
-        now_json(server_, sampler_.stats(), history_, diagnosis, client_loads_, parameter("view"));
+    const Json now = now_json(server_, sampler_.stats(), history_, diagnosis, client_loads_,
+                              short_clients_, parameter("view"));
     return {.body = now.text(), .type = kJson};
   }
   if (name == "cluster.json")

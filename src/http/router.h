@@ -12,6 +12,7 @@
 #include "http/keys/key_routes.h"
 #include "http/sample_history.h"
 #include "http/sampler.h"
+#include "http/short_clients.h"
 #include "server_state/server.h"
 
 namespace cobnut::http {
@@ -34,6 +35,7 @@ class HttpRouter {
   LoopWatchdog watch_;
   ClientWatch clients_;
   ClientLoads client_loads_;
+  ShortClients short_clients_;
   SampleHistory history_;
   Sampler sampler_;
   HottestKeys hottest_;

@@ -15,6 +15,12 @@ void push_within(std::deque<T>& all, T item, size_t most) {
   if (all.size() > most) all.pop_front();
 }
 
+size_t index_of_series(std::string_view series) {
+  const auto index = static_cast<size_t>(std::ranges::find(kSeries, series) - kSeries.begin());
+  ASSERT(index < kSeries.size());
+  return index;
+}
+
 void keep_busiest(Sample::Calls& commands) {
   std::ranges::sort(commands, std::greater(), &Sample::Calls::value_type::second);
   commands.resize(std::min(commands.size(), Sample::kCommandsMax));
@@ -50,6 +56,8 @@ MapSample mean_of_map(SampleCursor sample, const SampleCursor& end, uint64_t id)
 
 }  // namespace
 
+float Sample::value(std::string_view series) const { return values[index_of_series(series)]; }
+
 const MapSample* Sample::find_map(uint64_t id) const {
   const auto map = std::ranges::find(maps, id, &MapSample::id);
   return map == maps.end() ? nullptr : &*map;
@@ -72,8 +80,8 @@ Sample SampleHistory::mean_of_last_minute() const {
     const float weight = sample->seconds / mean.seconds;
     for (size_t i = 0; i < kSeries.size(); i++) mean.values[i] += sample->values[i] * weight;
   }
-  for (const auto field :
-       {&Sample::commands, &Sample::durations, &Sample::errors, &Sample::waiting})
+  for (const auto field : {&Sample::commands, &Sample::durations, &Sample::errors, &Sample::waiting,
+                           &Sample::requests, &Sample::parts, &Sample::slow_parts})
     mean.*field = mean_of_calls(first, seconds_.end(), field, mean.seconds);
   mean.maps = seconds_.back().maps;
   for (MapSample& map : mean.maps) map = mean_of_map(first, seconds_.end(), map.id);
@@ -82,8 +90,7 @@ Sample SampleHistory::mean_of_last_minute() const {
 }
 
 double SampleHistory::last_minute(std::string_view series) const {
-  const auto index = static_cast<size_t>(std::ranges::find(kSeries, series) - kSeries.begin());
-  ASSERT(index < kSeries.size());
+  const size_t index = index_of_series(series);
   double growth = 0;
   for (size_t i = seconds_.size() - std::min(seconds_.size(), kSamplesPerMinute);
        i < seconds_.size(); i++)

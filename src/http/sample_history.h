@@ -1,5 +1,5 @@
 // What the console plots: 10 minutes with a sample a second, and 24 hours with one a minute. A
-// sample takes less than 2 KB, and 56 bytes for each map. Owner: the thread of the HTTP port.
+// sample takes less than 3 KB, and 56 bytes for each map. Owner: the thread of the HTTP port.
 #pragma once
 
 #include <array>
@@ -50,6 +50,7 @@ constexpr auto kSeries = std::to_array<std::string_view>({
     "total_net_output_bytes",
     "total_net_repl_input_bytes",
     "total_net_repl_output_bytes",
+    "cobnut_requests_slow",
 });
 
 // The same for the metrics of each map.
@@ -74,12 +75,16 @@ struct Sample {
   int64_t time_ms = 0;  // Unix time of its end
   float seconds = 0;    // that it covers
   std::array<float, kSeries.size()> values{};
-  Calls commands;               // by the number of the command
-  Calls durations;              // by the row of the heat map, ascending
-  Calls errors;                 // by the index in kErrorKindNames
-  Calls waiting;                // requests, by the index in kWaitKindNames
+  Calls commands;   // by the number of the command
+  Calls durations;  // by the row of the heat map, ascending
+  Calls errors;     // by the index in kErrorKindNames
+  Calls waiting;    // requests, by the index in kWaitKindNames
+  // From arrival to reply: requests by the row of the heat map, and the microseconds of all
+  // requests and of the slow ones by the index in kWaitKindNames.
+  Calls requests, parts, slow_parts;
   std::vector<MapSample> maps;  // those that exist at its end, so at most kMapsMax
 
+  float value(std::string_view series) const;    // REQUIRES: it is in kSeries
   const MapSample* find_map(uint64_t id) const;  // nullptr: it has none
 };
 

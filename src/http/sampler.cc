@@ -31,6 +31,12 @@ float counter_growth(const MetricValue& before, const MetricValue& now) {
   return static_cast<float>(growth(whole_number(before), whole_number(now)));
 }
 
+uint64_t count_in_row(const DurationCounts& counts, size_t row) {
+  uint64_t count = 0;
+  for (size_t i = 0; i < kBucketsPerRow; i++) count += counts.count(row * kBucketsPerRow + i);
+  return count;
+}
+
 // Pairs of an index and its count, divided by `divisor`, for the counts that are not 0.
 Sample::Calls sparse_counts(std::span<const uint64_t> counts, float divisor) {
   Sample::Calls pairs;
@@ -57,7 +63,7 @@ Sampler::Sampler(Server& server, SampleHistory& history) : server_(server), hist
 }
 
 void Sampler::sample(int64_t now_ms, const ClientImpact& impact) {
-  ServerStats now = gather_server_stats(server_, info_section::kDefault);
+  ServerStats now = gather_server_stats(server_, info_section::kDefault | info_section::kRequests);
   Sample sample{.time_ms = now.wall_us / 1000,
                 .seconds = static_cast<float>(std::max<int64_t>(now_ms - last_ms_, 1)) / 1000};
   for (size_t i = 0; i < kSeries.size(); i++) {
@@ -72,6 +78,7 @@ void Sampler::sample(int64_t now_ms, const ClientImpact& impact) {
   sample.errors = sparse_counts(impact.errors, impact.seconds);
   sample.waiting = sparse_counts(impact.waiting, 1);
   add_commands(sample);
+  if (stats_.requests && now.requests) add_requests(*stats_.requests, *now.requests, sample);
   add_maps(now, sample);
   mark_events(now);
   if (last_ms_ != 0) history_.add(std::move(sample));
@@ -100,12 +107,25 @@ void Sampler::add_commands(Sample& sample) {
     DurationCounts counts;
     gather_durations(server_, *spec, counts);
     for (size_t row = 0; row < kRows; row++) {
-      uint64_t count = 0;
-      for (size_t i = 0; i < kBucketsPerRow; i++) count += counts.count(row * kBucketsPerRow + i);
+      const uint64_t count = count_in_row(counts, row);
       rows[row] += growth(std::exchange(before.rows[row], count), count);
     }
   }
   sample.durations = sparse_counts(rows, sample.seconds);
+}
+
+void Sampler::add_requests(const RequestTotals& before, const RequestTotals& now, Sample& sample) {
+  const auto growth_of_parts = [&](const TimeParts& first, TimeParts last) {
+    for (size_t i = 0; i < kWaitKinds; i++)
+      last.values[i] = growth(first.values[i], last.values[i]);
+    return sparse_counts(last.values, sample.seconds);
+  };
+  std::array<uint64_t, kRows> rows{};
+  for (size_t row = 0; row < kRows; row++)
+    rows[row] = growth(count_in_row(before.durations, row), count_in_row(now.durations, row));
+  sample.requests = sparse_counts(rows, sample.seconds);
+  sample.parts = growth_of_parts(before.all().us, now.all().us);
+  sample.slow_parts = growth_of_parts(before.slow().us, now.slow().us);
 }
 
 void Sampler::add_maps(const ServerStats& now, Sample& sample) {

@@ -36,6 +36,7 @@ class Sampler {
   };
 
   void add_commands(Sample& sample);
+  static void add_requests(const RequestTotals& before, const RequestTotals& now, Sample& sample);
   void add_maps(const ServerStats& now, Sample& sample);
   void mark_events(const ServerStats& now);
   std::string changed_options();

@@ -16,6 +16,7 @@ DUMP_HANGS, DUMP_SLOW = 100, 101
 DISK_WORKS, DISK_FULL, WRITES_FAIL, SYNCS_FAIL, DISK_HANGS, NO_TMPFILE = 0, 1, 2, 3, 4, 6
 KEPT_FULL, KEPT_WRITE_FAILS, KEPT_SYNC_FAILS, KEPT_HANGS, KEPT_NOT_MADE = range(7, 12)
 DISK_SMALL, SYNCS_HANG = 12, 13
+TIER_READS_HANG = 3  # as in tests/support/preload/tier_faults.cc
 
 
 class FaultSwitch:
@@ -42,6 +43,10 @@ class FaultSwitch:
 
 def disk_switch(path: str) -> FaultSwitch:
     return FaultSwitch("libdisk_faults.so", "COBNUT_DISK_FAULT", path)
+
+
+def tier_switch(path: str) -> FaultSwitch:
+    return FaultSwitch("libtier_faults.so", "COBNUT_TIER_FAULT", path)
 
 
 def clock_switch(path: str) -> FaultSwitch:

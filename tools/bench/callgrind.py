@@ -100,13 +100,14 @@ def fill_to_limit(server: Metered) -> None:
     assert server.number("stats", "evicted_keys"), "the cache is not full"
 
 
-def load_words(port: int, row: str, operations: int, most: int) -> list[str]:
+def load_words(port: int, row: str, operations: int, most: int, options: argparse.Namespace) -> list[str]:
     if row in EXCHANGES:
-        return [os.path.join(ROOT, "build", "exchanges"), str(port), row, str(operations), "16", str(KEYS)]
+        return [os.path.join(ROOT, "build", "exchanges"), str(port), row, str(operations), str(options.pipeline),
+                str(KEYS)]
     login = ["--user", "app", "-a", "secret"] if row in USER_ROWS else []
     keys = KEYS_OF_ROW.get(row, json_rows.CPU_KEYS if row.startswith("json_") else KEYS)
-    return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", "50", "-P", "16", "-n", str(operations),
-            "-r", str(most if "numbered" in COMMANDS[row] else keys)] + COMMANDS[row]
+    return ["redis-benchmark", "-p", str(port), *login, "-q", "-c", str(options.clients), "-P", str(options.pipeline),
+            "-n", str(operations), "-r", str(most if "numbered" in COMMANDS[row] else keys)] + COMMANDS[row]
 
 
 @contextlib.contextmanager
@@ -153,7 +154,7 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
         if "numbered" in COMMANDS.get(row, []):
             load_numbered(server, 10 * most if row == "xreadgroup_10" else most + 1, row == "xack")
         server.load(PREPARE.get(row, []))
-        subprocess.run(load_words(server.port, row, operations, most), stdin=subprocess.DEVNULL,
+        subprocess.run(load_words(server.port, row, operations, most, options), stdin=subprocess.DEVNULL,
                        stdout=subprocess.DEVNULL, check=True)
         assert row not in LOADED_ROWS or not server.number("stats", "keyspace_misses"), "a GET has missed"
         assert row != "get_full" or server.number("stats", "keyspace_misses") < operations / 50, "many GETs have missed"
@@ -183,6 +184,8 @@ def parse_options(words: Sequence[str]) -> argparse.Namespace:
     parser.add_argument("--http", action="store_true", help="our server has an HTTP port, so it samples hot keys")
     parser.add_argument("--flags", type=shlex.split, default=[], help="more options of our server, as one argument")
     parser.add_argument("--operations", type=int, default=OPERATIONS, help="a multiple of 800; default %(default)s")
+    parser.add_argument("--pipeline", type=int, default=16, help="requests that a client sends at once; default 16")
+    parser.add_argument("--clients", type=int, default=50, help="connections of redis-benchmark; default 50")
     parser.add_argument("--profile", choices=[*COMMANDS, *EXCHANGES], help="keep callgrind.out.ROW of our run")
     options = parser.parse_args(words)
     if (options.store or LOADED_ROWS.keys() & options.rows.split(",")) and (options.cluster or options.maps):
@@ -195,7 +198,7 @@ def parse_options(words: Sequence[str]) -> argparse.Namespace:
 def main() -> int:
     options = parse_options(sys.argv[1:])
     kinds = [cobnut(options.binary)] + ([] if options.ours_only else [Kind(options.peer)])
-    print(f"| user instructions per operation, P=16 | {' | '.join(kind.name for kind in kinds)} |")
+    print(f"| user instructions per operation, P={options.pipeline} | {' | '.join(kind.name for kind in kinds)} |")
     print("|---|" + "---|" * len(kinds))
     for row in options.rows.split(","):
         keep = os.path.abspath(f"callgrind.out.{row}") if options.profile == row else None

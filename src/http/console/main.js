@@ -62,17 +62,26 @@ function figuresOf({memory, maxmemory}, samples) {
   if (ratio !== null) parts.push(`${format.percent(ratio)} hits`);
   const rate = sum(samples, (sample) => sample.total_commands_processed) / samples.length;
   parts.push(rate > 0 ? `${format.rate(rate)} operations a second` : "no operations");
-  const slow = percentile(samples, 0.99);
-  if (slow !== null) parts.push(`${format.percent(0.99)} of them below ${format.nanoseconds(slow)}`);
+  const slow = percentile(samples, "requests", 0.99);
+  if (slow !== null) parts.push(`${format.percent(0.99)} answered within ${format.nanoseconds(slow)}`);
   return `${parts.join(", ")}.`;
 }
 
-function showVerdict({level, finding, advice}, figures) {
+function showFindings(findings) {
+  const item = ({level, finding, advice}) => element("li", level, element("strong", "", finding), ` ${advice}`);
+  const items = findings.map(item);
+  const list = byId("findings");
+  // An unchanged list keeps the text that somebody has selected.
+  if (list.textContent !== items.map((each) => each.textContent).join("")) list.replaceChildren(...items);
+}
+
+function showVerdict({level, finding, advice}, figures, others = []) {
   byId("verdict").className = level;
   // A screen reader speaks the finding whenever it is written.
   if (byId("finding").textContent !== finding) byId("finding").textContent = finding;
   byId("figures").textContent = figures;
   byId("advice").textContent = advice;
+  showFindings(others);
   document.title = `${finding} Cobnut ${now?.server.port ?? ""} · ${route.title}`;
 }
 
@@ -83,7 +92,7 @@ function showServer() {
     format.amount(server.keys, "key"), server.policy, format.amount(server.threads, "thread"),
     `up ${format.span(server.uptime)}`, `version ${server.version}`,
   ].join(" · ");
-  showVerdict(now.verdict, figuresOf(server, recentSamples()));
+  showVerdict(now.verdict, figuresOf(server, recentSamples()), now.findings);
 }
 
 function showOutage(error) {

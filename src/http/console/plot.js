@@ -9,6 +9,7 @@ const MARGIN = {left: 52, right: 4, top: 7, bottom: 19};
 const TIME_STEPS_S = [10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200];
 const TIME_LABEL_WIDTH = 84;
 const MARK_REACH = 5;  // pixels around a mark in which the pointer names it
+const MARK_LABEL_WIDTH = 130;  // pixels
 
 // The next round number. Its half is round too.
 export function roundUp(value, base = 10) {
@@ -54,7 +55,7 @@ export class Plot {
     pen.lineJoin = "round";
     this.timeAxis();
     const entries = this.paint(this, frame);
-    for (const mark of this.isEmpty ? [] : frame.marks) this.upright(mark.time, "faint", [2, 3]);
+    if (!this.isEmpty) this.drawMarks();
     const pointed = frame.pointer === null ? null : frame.samples.find((sample) => sample.time >= frame.pointer);
     if (pointed) this.upright(this.middleOf(pointed), "ink", []);
     this.writeMoment(pointed);
@@ -167,6 +168,28 @@ export class Plot {
     pen.lineCap = "butt";
     pen.setLineDash(dashes);
     this.withColour(colour, 0.8, () => pen.stroke());
+  }
+
+  // A label stands left of its line, or right of it near the left edge. The newest marks get the room first.
+  drawMarks() {
+    const {pen} = this;
+    let free = this.right;  // Labels have taken the room to the right of this.
+    for (const mark of [...this.frame.marks].reverse()) {
+      this.upright(mark.time, "faint", [2, 3]);
+      const label = this.shortened(mark.text, MARK_LABEL_WIDTH);
+      const [x, width] = [this.x(mark.time), pen.measureText(label).width + 6];
+      const left = x - width >= this.left ? x - width : x + 1;
+      if (left + width > free + 1) continue;
+      this.withColour("panel", 0.85, () => pen.fillRect(left, this.top + 1, width, 14));
+      this.text(label, left + 3, this.top + 8, "left");
+      free = left - 2;
+    }
+  }
+
+  shortened(text, width) {
+    const full = this.pen.measureText(text).width;
+    const letters = [...text];
+    return full <= width ? text : `${letters.slice(0, Math.floor(letters.length * width / full) - 1).join("")}…`;
   }
 
   text(text, x, y, align) {

@@ -32,6 +32,7 @@ function largestOf(field, colours, labelOf = String) {
 const busiestCommands = largestOf("commands", COMMAND_COLOURS, format.command);
 const commonestErrors = largestOf("errors", TROUBLE_COLOURS);
 const commonestWaits = largestOf("waiting", TROUBLE_COLOURS);
+const largestParts = largestOf("parts", COMMAND_COLOURS);
 
 // Stacks those entries that occur, and the kinds that have no entry. The label of an entry is its kind.
 function stackKinds(plot, samples, field, named, textIfNone) {
@@ -98,10 +99,11 @@ export function operations(plot, {samples}) {
   return entries;
 }
 
-export function latency(plot, {samples, now}) {
-  const cells = samples.flatMap((sample) => sample.durations);
+// `field` names the samples' pairs of a row and its calls a second.
+function drawHeatMap(plot, samples, field, textIfNone) {
+  const cells = samples.flatMap((sample) => sample[field]);
   if (cells.length === 0) {
-    plot.say(now.server.tracksLatency ? "No command has run." : "latency-tracking is off.");
+    plot.say(textIfNone);
     return [];
   }
   const lowest = cells.reduce((row, [each]) => Math.min(row, each), Infinity);
@@ -115,7 +117,7 @@ export function latency(plot, {samples, now}) {
   const fullest = Math.log1p(most(cells, ([, calls]) => calls));
   plot.withColour("blue", 1, () => {
     for (const sample of samples) {
-      for (const [row, calls] of sample.durations) {
+      for (const [row, calls] of sample[field]) {
         plot.pen.globalAlpha = 0.14 + 0.86 * (Math.log1p(calls) / fullest) ** 2;
         plot.pen.beginPath();
         plot.cell(sample, y(rowStart(row)), y(rowStart(row + 1)));
@@ -123,13 +125,38 @@ export function latency(plot, {samples, now}) {
       }
     }
   });
-  const below = (share) => (sample) => percentile([sample], share);
+  const below = (share) => (sample) => percentile([sample], field, share);
   const lines = [lineEntry("99 %", "orange", format.nanoseconds, below(0.99)),
                  lineEntry("99.9 %", "pink", format.nanoseconds, below(0.999))];
   for (const line of lines) plot.line(y, line);
-  const slowest = ({durations}) => durations.length > 0 ? rowStart(durations.at(-1)[0] + 1) : null;
+  const slowest = (sample) => sample[field].length > 0 ? rowStart(sample[field].at(-1)[0] + 1) : null;
   return [entry("median", "blue", format.nanoseconds, below(0.5)), ...lines,
           entry("slowest", null, format.nanoseconds, slowest)];
+}
+
+export function latency(plot, {samples}) {
+  return drawHeatMap(plot, samples, "requests", "No request was answered.");
+}
+
+export function execution(plot, {samples, now}) {
+  const textIfNone = now.server.tracksLatency ? "No command has run." : "latency-tracking is off.";
+  return drawHeatMap(plot, samples, "durations", textIfNone);
+}
+
+// A sample has the microseconds of each part, summed over its requests.
+export function latencyParts(plot, {samples}) {
+  const meanOf = (microseconds) => (sample) => {
+    const requests = sum(sample.requests, ([, calls]) => calls);
+    return requests > 0 ? 1000 * microseconds(sample) / requests : 0;
+  };
+  const named = largestParts(samples);
+  const others = entry("others", "faint", null, (sample) =>
+    sum([...sample.parts], ([kind, value]) => named.some(({label}) => label === kind) ? 0 : value));
+  const entries = [...named, others].filter(({value}) => most(samples, value) > 0)
+      .map((each) => ({...each, format: format.nanoseconds, value: meanOf(each.value)}));
+  if (entries.length === 0) plot.say("No request was answered.");
+  else plot.areas(plot.scaleFromZero(roundUp(highestStack(samples, entries)), format.nanoseconds), entries);
+  return entries;
 }
 
 export function memory(plot, {samples}) {

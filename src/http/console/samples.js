@@ -31,9 +31,10 @@ class Samples {
 
   async refresh(query) {
     const {series, samples} = await ask(`${this.name}.json?after=${this.all.at(-1)?.serial ?? 0}${query}`);
-    for (const {values, commands, errors, waiting, ...sample} of samples) {
+    for (const {values, commands, errors, waiting, parts, ...sample} of samples) {
       series.forEach((name, i) => sample[name] = values[i]);
-      this.all.push({...sample, commands: new Map(commands), errors: new Map(errors), waiting: new Map(waiting)});
+      this.all.push({...sample, commands: new Map(commands), errors: new Map(errors), waiting: new Map(waiting),
+                     parts: new Map(parts)});
     }
     this.all = this.all.slice(-this.most);
   }
@@ -72,9 +73,9 @@ export const most = (items, valueOf) => items.reduce((top, item) => Math.max(top
 // The shortest duration of a row of the heat map, in nanoseconds. It follows DurationHistogram of the server.
 export const rowStart = (row) => (16 + 4 * (row % 4)) * 2 ** Math.floor(row / 4) - 16;
 
-// The duration that this share of the samples' calls did not exceed; null: there were none.
-export function percentile(samples, share) {
-  const rows = samples.flatMap((sample) => sample.durations).sort(([a], [b]) => a - b);
+// The duration that this share of the samples' `requests` or `durations` did not exceed; null: there were none.
+export function percentile(samples, field, share) {
+  const rows = samples.flatMap((sample) => sample[field]).sort(([a], [b]) => a - b);
   let left = share * sum(rows, ([, calls]) => calls);
   const found = rows.find(([, calls]) => (left -= calls) <= 0);
   return found ? rowStart(found[0] + 1) : null;

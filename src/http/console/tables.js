@@ -34,3 +34,15 @@ export function showClients(section, {clients}) {
     {title: "buffers", classes: "number", cell: ({bytes}) => format.bytes(bytes)},
   ], clients));
 }
+
+export function showShortClients(section, {shortClients}) {
+  if (!shortClients) return;
+  subtitle(section, "closed within a second, by host");
+  if (shortClients.length === 0) return fill(section, note("There were none in the last ten seconds."));
+  fill(section, table([
+    {title: "most connections first", classes: "text", cell: ({host}) => host},
+    {title: "connections/s", classes: "number", cell: ({connectionRate}) => format.rate(connectionRate)},
+    {title: "commands/s", classes: "number", cell: ({commandRate}) => format.rate(commandRate)},
+    {title: "traffic/s", classes: "number extra", cell: ({byteRate}) => format.bytes(byteRate)},
+  ], shortClients));
+}

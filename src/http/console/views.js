@@ -7,13 +7,15 @@ import {showMapSummary} from "./maps.js";
 import {Plot} from "./plot.js";
 import * as painters from "./plots.js";
 import {ask} from "./samples.js";
-import {showClients, showSlowCommands} from "./tables.js";
+import {showClients, showShortClients, showSlowCommands} from "./tables.js";
 import {showTier} from "./tier.js";
 
 // The title and the subtitle of each plot, by the name of its painter.
 const TITLES = {
   operations: ["Operations", "a second"],
-  latency: ["Latency", "inside the server"],
+  latency: ["Latency", "from arrival to reply"],
+  latencyParts: ["Parts of the latency", "mean of a request"],
+  execution: ["Execution", "of a command, without waits"],
   errors: ["Errors", "replies a second"],
   waiting: ["Waiting requests", "for a second or longer"],
   cpu: ["CPU", "100 % is one core"],
@@ -52,7 +54,7 @@ export class Overview extends PlotsView {
 
 export class TrafficView extends PlotsView {
   constructor(root) {
-    super(root, ["operations", "latency", "errors", "waiting", "cpu", "network"]);
+    super(root, ["operations", "latency", "latencyParts", "execution", "errors", "waiting", "cpu", "network"]);
   }
 }
 
@@ -88,10 +90,12 @@ export class ClientsView extends PlotsView {
   constructor(root) {
     super(root, ["clients"]);
     this.slow = root.appendChild(panel("Slow commands", "slow"));
+    this.short = root.appendChild(panel("Short connections", "short"));
   }
 
   show(params, now) {
     showClients(this.plots.clients.section, now);
     showSlowCommands(this.slow, now);
+    showShortClients(this.short, now);
   }
 }

@@ -360,7 +360,8 @@ MaybeCause cause_in_pause(const Symptoms& now) {
   return Cause{"Writes are paused.", end + ", or with CLIENT UNPAUSE."};
 }
 
-MaybeCause gravest_risk(const Symptoms& now) {
+std::vector<Cause> all_risks(const Symptoms& now) {
+  std::vector<Cause> risks;
   for (const auto find : {cause_in_cluster,  cause_in_disk,        risk_in_resident_memory,
                           cause_in_tier,     cause_in_replication, cause_in_stores,
                           cause_in_pause,    cause_in_memory,      risk_in_archive,
@@ -368,9 +369,9 @@ MaybeCause gravest_risk(const Symptoms& now) {
                           risk_in_group,     risk_in_durability,   risk_in_limits,
                           cause_in_nodes,    risk_in_settings,     risk_in_differences,
                           risk_in_maxmemory, risk_in_writers_table}) {
-    if (MaybeCause cause = find(now)) return cause;
+    if (MaybeCause cause = find(now)) risks.push_back(std::move(*cause));
   }
-  return std::nullopt;
+  return risks;
 }
 
 std::string archive_age_in_words(const ArchiveStats& archive) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "http/diagnosis/symptoms.h"
 
@@ -25,8 +26,8 @@ MaybeCause cause_in_memory(const Symptoms& now);
 MaybeCause cause_in_maps(const Symptoms& now);
 MaybeCause cause_in_pause(const Symptoms& now);
 
-// The gravest of these causes and of some further risks.
-MaybeCause gravest_risk(const Symptoms& now);
+// All of these causes that hold, and some further risks. The gravest comes first.
+std::vector<Cause> all_risks(const Symptoms& now);
 
 // A sentence about the newest restorable point. It is empty unless this server archives.
 std::string archive_age_in_words(const ArchiveStats& archive);

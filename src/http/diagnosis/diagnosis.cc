@@ -2,6 +2,8 @@
 
 #include <sys/statvfs.h>
 
+#include <algorithm>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -9,7 +11,9 @@
 
 #include "http/diagnosis/causes.h"
 #include "http/diagnosis/group_causes.h"
+#include "http/diagnosis/slow_requests.h"
 #include "memory/process_memory.h"
+#include "metrics/wait_texts.h"
 #include "server_state/cluster.h"
 
 namespace cobnut::http {
@@ -72,52 +76,46 @@ constexpr Harm<ErrorKind> kErrorHarms[] = {
 static_assert(std::size(kErrorHarms) == kErrorKinds - 2, "all but kClient and kRedirect");
 
 MaybeCause cause_in_scripts(const Symptoms& now) {
-  if (now.clients.waiting[static_cast<size_t>(WaitKind::kScript)] == 0) return std::nullopt;
+  if (now.clients.waiting[static_cast<size_t>(WaitKind::kExecution)] == 0) return std::nullopt;
   return Cause{"A script or function holds their lock stripes.",
                "SCRIPT KILL or FUNCTION KILL ends it, unless it has written."};
 }
 
+constexpr Harm<WaitKind> wait_harm(WaitKind kind,
+                                   MaybeCause (*find_cause)(const Symptoms&) = nullptr) {
+  return {kind, wait_text(kind).what, wait_text(kind).advice, find_cause};
+}
+
 constexpr Harm<WaitKind> kWaitHarms[] = {
-    {WaitKind::kStripe, "locked keys",
-     "A slow command holds their lock stripes. SLOWLOG will show it when it ends.",
-     cause_in_scripts},
-    {WaitKind::kScript, "a script to end", kSlowScriptAdvice, nullptr, Diagnosis::Level::kWarning},
-    {WaitKind::kPause, "CLIENT PAUSE to end", "A client has paused the server.", cause_in_pause},
-    {WaitKind::kFailover, "a failover",
-     "A replica has to catch up first, or master-port reaches no master. Check that all servers "
-     "run.",
-     cause_in_group},
-    {WaitKind::kLease, "the other nodes to confirm this master",
-     "Check whether this node reaches the others.", cause_in_cluster},
-    {WaitKind::kDisk, "the disk", "It does not keep up with the writes. Check the drive.",
-     cause_in_disk},
-    {WaitKind::kReplicas, "replicas", "A replica is slow or unreachable. Check it and its network.",
-     cause_in_nodes},
-    {WaitKind::kMemory, "free memory", "Clients write faster than eviction or the tier makes room.",
-     cause_in_tier},
-    {WaitKind::kIndex, "a search index",
-     "The index is still being built, or clients write faster than their keys are indexed."},
-    {WaitKind::kMigration, "a slot migration", "Check the node that receives the keys.",
-     cause_in_nodes},
-    {WaitKind::kSubscribers, "subscribers", "Clients publish faster than messages are delivered."},
-    {WaitKind::kStore, "a store", "Its database is slow or unreachable. See MAP.STORE.",
-     cause_in_stores},
-    {WaitKind::kTier, "cold values", "The disk of the tier is slow. Check the drive.",
-     cause_in_tier},
+    wait_harm(WaitKind::kStripe, cause_in_scripts),
+    {WaitKind::kExecution, "a script to end", kSlowScriptAdvice, nullptr,
+     Diagnosis::Level::kWarning},
+    wait_harm(WaitKind::kPause, cause_in_pause),
+    wait_harm(WaitKind::kFailover, cause_in_group),
+    wait_harm(WaitKind::kLease, cause_in_cluster),
+    wait_harm(WaitKind::kDisk, cause_in_disk),
+    wait_harm(WaitKind::kReplicas, cause_in_nodes),
+    wait_harm(WaitKind::kMemory, cause_in_tier),
+    wait_harm(WaitKind::kIndex),
+    wait_harm(WaitKind::kMigration, cause_in_nodes),
+    wait_harm(WaitKind::kSubscribers),
+    wait_harm(WaitKind::kStore, cause_in_stores),
+    wait_harm(WaitKind::kTier, cause_in_tier),
 };
 static_assert(std::size(kWaitHarms) == kWaitKinds - 1, "all but kThread");
 
-// The harm of this level with the highest count, and that count. nullptr: there is none.
+// The harms of this level that have a count, each with that count. The commonest comes first.
 template <typename Kind, size_t kRows>
-std::pair<const Harm<Kind>*, uint64_t> commonest_harm(const Harm<Kind> (&harms)[kRows],
-                                                      std::span<const uint64_t> counts,
-                                                      Diagnosis::Level level) {
-  std::pair<const Harm<Kind>*, uint64_t> most{nullptr, 0};
+auto counted_harms(const Harm<Kind> (&harms)[kRows], std::span<const uint64_t> counts,
+                   Diagnosis::Level level) {
+  using Counted = std::pair<const Harm<Kind>*, uint64_t>;
+  std::vector<Counted> found;
   for (const Harm<Kind>& harm : harms) {
     const uint64_t count = counts[static_cast<size_t>(harm.kind)];
-    if (harm.level == level && count > most.second) most = {&harm, count};
+    if (harm.level == level && count > 0) found.emplace_back(&harm, count);
   }
-  return most;
+  std::ranges::stable_sort(found, std::greater(), &Counted::second);
+  return found;
 }
 
 template <typename Kind>
@@ -127,21 +125,28 @@ Diagnosis explain_harm(const Harm<Kind>& harm, std::string finding, const Sympto
           cause ? cause->finding + " " + cause->advice : harm.advice};
 }
 
-std::optional<Diagnosis> diagnose_clients(const Symptoms& now, Diagnosis::Level level) {
-  if (const auto [harm, count] = commonest_harm(kErrorHarms, now.clients.errors, level);
-      count > 0) {
-    return explain_harm(*harm,
-                        std::string(harm->what) + ": " + count_in_words(count, "error", "errors") +
-                            " in the last " + fixed_point_text(now.clients.seconds, 0) +
-                            " seconds.",
-                        now);
+std::vector<Diagnosis> diagnose_clients(const Symptoms& now, Diagnosis::Level level) {
+  std::vector<Diagnosis> found;
+  for (const auto& [harm, count] : counted_harms(kErrorHarms, now.clients.errors, level)) {
+    const std::string errors = count_in_words(count, "error", "errors") + " in the last " +
+                               fixed_point_text(now.clients.seconds, 0) + " seconds.";
+    found.push_back(explain_harm(*harm, std::string(harm->what) + ": " + errors, now));
   }
-  const auto [harm, count] = commonest_harm(kWaitHarms, now.clients.waiting, level);
-  if (count == 0) return std::nullopt;
-  return explain_harm(
-      *harm,
-      count_in_words(count, "request is", "requests are") + " waiting for " + harm->what + ".",
-      now);
+  for (const auto& [harm, count] : counted_harms(kWaitHarms, now.clients.waiting, level)) {
+    const std::string requests = count_in_words(count, "request is", "requests are");
+    found.push_back(explain_harm(*harm, requests + " waiting for " + harm->what + ".", now));
+  }
+  return found;
+}
+
+std::optional<Diagnosis> diagnose_slow_requests(const Symptoms& now) {
+  const std::optional<SlowRequests> slow = recent_slow_requests(now.history);
+  if (!slow) return std::nullopt;
+  const WaitKind kind = slow->largest_part;
+  const auto* const row = std::ranges::find(kWaitHarms, kind, &Harm<WaitKind>::kind);
+  Harm<WaitKind> harm = wait_harm(kind, row != std::end(kWaitHarms) ? row->find_cause : nullptr);
+  harm.level = Diagnosis::Level::kWarning;
+  return explain_harm(harm, slow->finding, now);
 }
 
 std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
@@ -150,7 +155,7 @@ std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
     return Diagnosis{Level::kBad, "A thread has stood still for a minute.",
                      "Its clients get no replies. Restart the server."};
   }
-  const Level level = diagnose_clients(now, Level::kBad) ? Level::kBad : Level::kWarning;
+  const Level level = diagnose_clients(now, Level::kBad).empty() ? Level::kWarning : Level::kBad;
   if (now.readiness == Readiness::kStopping)
     return Diagnosis{level, "Stopping.", "The server waits for its replicas and for the disk."};
   if (now.readiness == Readiness::kLoading) {
@@ -172,17 +177,26 @@ bool is_master_alone(const ServerStats::Cluster& node) {
          node.roster.find(',') == std::string::npos;
 }
 
-Diagnosis gravest_diagnosis(const Symptoms& symptoms) {
-  if (const auto found = diagnose_process(symptoms)) return *found;
-  if (const auto found = diagnose_clients(symptoms, Diagnosis::Level::kBad)) return *found;
+// The gravest comes first. A cause that explains an earlier finding is not listed again.
+std::vector<Diagnosis> all_findings(const Symptoms& symptoms) {
+  using Level = Diagnosis::Level;
+  std::vector<Diagnosis> all;
+  const auto add = [&all](Diagnosis next) {
+    const auto tells_it = [&](const Diagnosis& earlier) {
+      return earlier.finding == next.finding || earlier.advice.starts_with(next.finding);
+    };
+    if (std::ranges::none_of(all, tells_it)) all.push_back(std::move(next));
+  };
+  if (const auto found = diagnose_process(symptoms)) add(*found);
+  std::ranges::for_each(diagnose_clients(symptoms, Level::kBad), add);
   if (is_master_alone(symptoms.stats.cluster)) {
-    return {Diagnosis::Level::kBad, "This master acknowledges writes alone.",
-            "If it fails, they are lost. Bring a replica back, or set min-backup-count."};
+    add({Level::kBad, "This master acknowledges writes alone.",
+         "If it fails, they are lost. Bring a replica back, or set min-backup-count."});
   }
-  if (const auto found = diagnose_clients(symptoms, Diagnosis::Level::kWarning)) return *found;
-  if (const MaybeCause risk = gravest_risk(symptoms))
-    return {Diagnosis::Level::kWarning, risk->finding, risk->advice};
-  return {.advice = memory_advice(symptoms)};
+  std::ranges::for_each(diagnose_clients(symptoms, Level::kWarning), add);
+  if (const auto found = diagnose_slow_requests(symptoms)) add(*found);
+  for (const Cause& risk : all_risks(symptoms)) add({Level::kWarning, risk.finding, risk.advice});
+  return all;
 }
 
 }  // namespace
@@ -195,7 +209,9 @@ std::optional<uint64_t> free_disk_bytes(const Options& options) {
 
 // The age of the archive shows beside any finding, so that no other trouble hides it.
 Diagnosis diagnose(const Symptoms& symptoms) {
-  Diagnosis diagnosis = gravest_diagnosis(symptoms);
+  const std::vector<Diagnosis> all = all_findings(symptoms);
+  Diagnosis diagnosis = all.empty() ? Diagnosis{.advice = memory_advice(symptoms)} : all.front();
+  if (!all.empty()) diagnosis.others.assign(all.begin() + 1, all.end());
   const std::string age = archive_age_in_words(symptoms.stats.archive);
   if (!age.empty()) diagnosis.advice += (diagnosis.advice.empty() ? "" : " ") + age;
   return diagnosis;

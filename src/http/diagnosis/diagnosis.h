@@ -1,11 +1,12 @@
 // The first line of the console. It is bad if clients get errors that are not their own fault, or
 // if their requests wait. A known cause (causes.h) only explains that, and is a warning while no
-// client feels it. No state.
+// client feels it. Slow requests are a warning too. No state.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "http/diagnosis/symptoms.h"
 
@@ -16,6 +17,7 @@ struct Diagnosis {
   Level level = Level::kGood;
   std::string finding = "Healthy.";
   std::string advice;
+  std::vector<Diagnosis> others = {};  // all further findings, the gravest first
 };
 
 Diagnosis diagnose(const Symptoms& symptoms);

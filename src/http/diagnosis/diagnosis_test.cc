@@ -39,6 +39,24 @@ TEST_CASE("diagnosis: the worst problem is named") {
   CHECK(diagnose({stats, history, &cluster, Readiness::kStopping}).finding == "Stopping.");
 }
 
+TEST_CASE("diagnosis: slow requests come before risks, and name their largest part") {
+  ServerStats stats;
+  stats.replica = ServerStats::Replica{};
+  Sample sample = history_with({{"cobnut_requests_slow", 2}}).seconds().back();
+  sample.slow_parts = {{static_cast<uint16_t>(WaitKind::kThread), 40'000},
+                       {static_cast<uint16_t>(WaitKind::kStore), 800'000}};
+  SampleHistory history;
+  for (const Sample& each : {sample, sample, Sample{.seconds = 1}}) history.add(each);
+  const Diagnosis found = diagnose({stats, history});
+  CHECK(found.level == Diagnosis::Level::kWarning);
+  CHECK(found.finding ==
+        "4 requests in the last 3 seconds took about 420 ms, mostly waiting for a store.");
+  REQUIRE(found.others.size() == 1);
+  CHECK(found.others[0].finding == "This replica has no link to its master.");
+  for (int i = 0; i < 2; i++) history.add({.seconds = 1});
+  CHECK(diagnose({stats, history}).others.empty());
+}
+
 TEST_CASE("diagnosis: the states of a failover group") {
   ServerStats stats;
   FailoverStats& group = stats.failover.emplace();

@@ -11,7 +11,7 @@ from tests.harness.marks import long
 from .page import HTML_MAP, HTML_NAME, Page, under_load
 
 # The panels of each view that have something to draw.
-PLOTS = {"traffic": [".operations", ".latency", ".cpu", ".network"],
+PLOTS = {"traffic": [".operations", ".latency", ".latencyParts", ".execution", ".cpu", ".network"],
          "memory": [".memory", ".hits", ".removals", ".curves"],
          "disk": [".aof"], "clients": [".clients"], "overview": [".operations", ".latency", ".hits", ".memory", ".cpu"]}
 SECONDS_SHOWN = 12  # at least

@@ -13,7 +13,8 @@ from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
 from . import (archive_panel, browser_cluster, browser_health, browser_keys, client_loads, cluster_view, console,
-               details, exporter, flushes, health, keys, log, maps, memory_limits, port, prefixes, readiness, settings)
+               details, exporter, flushes, health, keys, latency, log, maps, memory_limits, port, prefixes, readiness,
+               settings)
 
 SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.limits, port.probes, port.console_data,
                    port.paths, maps.map_figures, details.plotted_series, details.settings_and_schemas, log.log_figures,
@@ -21,10 +22,10 @@ SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.
                    *flushes.SCENARIOS, *memory_limits.SCENARIOS, prefixes.heaviest_prefixes,
                    exporter.prometheus, console.browser, browser_cluster.browser_cluster, browser_keys.browser_keys,
                    browser_health.browser_health, browser_health.browser_health_phone, browser_health.browser_refusals,
-                   client_loads.heaviest_clients, exporter.newer_series,
+                   client_loads.heaviest_clients, client_loads.short_connections, exporter.newer_series,
                    settings.unlike_nodes, settings.browser_settings, archive_panel.archive_of_another,
-                   archive_panel.browser_archive])
-SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=25, sanitizers=SANITIZERS)
+                   archive_panel.browser_archive, *latency.SCENARIOS])
+SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=35, sanitizers=SANITIZERS)
 
 
 def main() -> int:
