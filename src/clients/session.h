@@ -44,7 +44,7 @@ class Session : public SessionState {
   }
   // Removes the parser's request from the input. Its arguments stay valid until the end of the
   // turn.
-  void consume_request() {
+  [[gnu::always_inline]] void consume_request() {
     input.consume(parser.consumed());
     requests_taken++;
     if (!input.has_big_args()) [[likely]]

@@ -173,9 +173,9 @@ export class Plot {
   // A label stands left of its line, or right of it near the left edge. The newest marks get the room first.
   drawMarks() {
     const {pen} = this;
+    for (const mark of this.frame.marks) this.upright(mark.time, "faint", [2, 3]);
     let free = this.right;  // Labels have taken the room to the right of this.
     for (const mark of [...this.frame.marks].reverse()) {
-      this.upright(mark.time, "faint", [2, 3]);
       const label = this.shortened(mark.text, MARK_LABEL_WIDTH);
       const [x, width] = [this.x(mark.time), pen.measureText(label).width + 6];
       const left = x - width >= this.left ? x - width : x + 1;

@@ -70,7 +70,7 @@ export function errors(plot, {samples}) {
 }
 
 export function waiting(plot, {samples}) {
-  return stackKinds(plot, samples, "waiting", commonestWaits(samples), "No request had to wait.");
+  return stackKinds(plot, samples, "waiting", commonestWaits(samples), "No request waited so long.");
 }
 
 export function cpu(plot, {samples, now}) {
