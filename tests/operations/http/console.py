@@ -142,6 +142,8 @@ def stores_panel(fixture: HttpFixture, page: Page) -> None:
     file = os.path.join(fixture.folder, "app.db")
     with contextlib.closing(sqlite3.connect(file)) as database:
         database.execute("CREATE TABLE t (id TEXT PRIMARY KEY, body TEXT CHECK (body != 'bad'))")
+        database.execute("CREATE TABLE cobnut_writers (name text NOT NULL, session smallint NOT NULL, "
+                         "owner text NOT NULL, attempt text NOT NULL, PRIMARY KEY (name, session))")
     store = ("store", "sqlite", "store-address", file, "table", "t", "columns", "id, body", "store-timeout", "1m")
     server = fixture.server("--enable-protected-configs", "yes", "--map", "page:* ttl 5m")
     server.order("MAP.SET", "user:*", *store, "write", "behind")
