@@ -3,61 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/numbers.h"
-#include "base/text.h"
+#include "base/bytes.h"
 
 namespace cobnut {
 namespace {
 
-struct ArchiveFlagTaker {
-  // Returns an empty text if the flag is not there. No problem repeats a value, which may hold a
-  // password.
-  std::string value_of(const std::string& name) {
-    std::string value;
-    const size_t count = std::erase_if(flags, [&](const Flag& flag) {
-      if (flag.name == name) value = join(flag.values, " ");
-      return flag.name == name;
-    });
-    if (count > 0 && (value.empty() || value.starts_with("--"))) refuse(name, "needs a value");
-    if (count > 0) taken.push_back("--" + name);
-    return value;
-  }
-
-  bool has(const std::string& name) {
-    const size_t count = std::erase_if(flags, [&](const Flag& flag) {
-      if (flag.name == name && !flag.values.empty()) refuse(name, "takes no value");
-      return flag.name == name;
-    });
-    if (count > 0) taken.push_back("--" + name);
-    return count > 0;
-  }
-
-  std::optional<int64_t> number_of(const std::string& name, int64_t least) {
-    constexpr int64_t kNumberMax = 1'000'000'000;
-    const std::string text = value_of(name);
-    const int64_t number = parse_int(text).value_or(-1);
-    if (number >= least && number <= kNumberMax) return number;
-    if (!text.empty()) refuse(name, "needs a number from " + to_text(least) + " to 1000000000");
-    return std::nullopt;
-  }
-
-  // Refuses the flags that were taken since the last call, unless their condition holds.
-  void require(bool condition, const std::string& flag) {
-    if (!condition && !taken.empty())
-      problems.push_back(join(taken, ", ") + (taken.size() == 1 ? " needs " : " need ") + flag);
-    taken.clear();
-  }
-
-  void refuse(const std::string& name, const std::string& why) {
-    problems.push_back("--" + name + ": " + why);
-  }
-
-  std::vector<Flag>& flags;
-  std::vector<std::string>& problems;
-  std::vector<std::string> taken = {};
-};
-
-RestoreFlags take_restore_flags(ArchiveFlagTaker taker, bool restores) {
+RestoreFlags take_restore_flags(FlagTaker taker, bool restores) {
   if (std::ranges::count(taker.flags, "match", &Flag::name) > 1 ||
       std::ranges::any_of(taker.flags, [](const Flag& flag) {
         return flag.name == "match" && flag.values.size() > 1;
@@ -93,7 +44,7 @@ void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoade
   using enum CommandLine::Action;
   const std::pair<std::string, CommandLine::Action> actions[] = {
       {"list-archive", kListArchive}, {"verify-archive", kVerifyArchive}, {"restore", kRestore}};
-  ArchiveFlagTaker taker{flags, loader.problems};
+  FlagTaker taker{flags, loader.problems};
   line.restore = take_restore_flags(taker, std::ranges::count(flags, "restore", &Flag::name) > 0);
   for (const auto& [name, action] : actions) {
     const auto given = std::ranges::find(flags, name, &Flag::name);

@@ -15,6 +15,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "config/archive_flags.h"
+#include "config/check_flags.h"
 #include "config/config_file.h"
 #include "config/console_address.h"
 #include "config/option_checks.h"
@@ -39,6 +40,16 @@ constexpr ActionFlag kActions[] = {
     {"--try-cluster", Action::kTryCluster,
      "With a number: a cluster of this many masters on this machine, until Ctrl-C."},
     {"--replicas", Action::kTryCluster, "With --try-cluster: this many replicas for each master."},
+    {"--check-redis", Action::kCheckRedis,
+     "With redis://host:port or a dump file: report whether it can move to Cobnut."},
+    {"--master-name", Action::kCheckRedis, "With --check-redis and a Sentinel: the master."},
+    {"--sample", Action::kCheckRedis, "With --check-redis: read so many keys; default 10000."},
+    {"--full-scan", Action::kCheckRedis, "With --check-redis: look at every key."},
+    {"--json", Action::kCheckRedis, "With --check-redis: print the report as JSON."},
+    {"--print-config", Action::kCheckRedis,
+     "With --check-redis: print only a configuration file for Cobnut."},
+    {"--print-indexes", Action::kCheckRedis,
+     "With --check-redis: print only the commands that create the indexes."},
     {"--check-log", Action::kCheckLog,
      "With a directory: check its append-only log (AOF), without changing it."},
     {"--dump-log", Action::kDumpLog, "With a file of an AOF: print its records as text."},
@@ -60,7 +71,8 @@ constexpr ActionFlag kActions[] = {
     {"--db", Action::kRestore, "With --into: only the keys of this database."},
     {"--replace", Action::kRestore, "With --into: also overwrite keys that exist."},
     {"--keep-expired", Action::kRestore, "With --into: restore keys that have expired since, too."},
-    {"--rate", Action::kRestore, "With --into: at most so many keys a second; default 20000."},
+    {"--rate", Action::kRestore,
+     "Keys a second of --into, or commands of --check-redis; default 20000."},
     {"--dry-run", Action::kRestore, "With --into: count the keys by prefix, and change nothing."},
     {"--print-reference-config", Action::kPrintReferenceConfig,
      "Every option with its default, as a TOML file."},
@@ -78,14 +90,17 @@ bool reads_archive(Action action) {
          action == Action::kRestore;
 }
 
-constexpr Bytes kFlagsWithoutValue[] = {"--try-failover", "--exact", "--replace", "--keep-expired",
-                                        "--dry-run"};
+constexpr Bytes kFlagsWithoutValue[] = {"--try-failover", "--exact",        "--replace",
+                                        "--keep-expired", "--dry-run",      "--full-scan",
+                                        "--json",         "--print-config", "--print-indexes"};
 
-// The flags of trials and archives are sorted like options, since most of them have values.
+// The flags of trials, archives and --check-redis are sorted like options, since most of them have
+// values.
 std::optional<Action> action_of(Bytes arg) {
   for (const ActionFlag& row : kActions) {
-    if (row.flag == arg && row.action != Action::kTryCluster && !reads_archive(row.action))
-      return row.action;
+    const bool is_like_option = row.action == Action::kTryCluster ||
+                                row.action == Action::kCheckRedis || reads_archive(row.action);
+    if (row.flag == arg && !is_like_option) return row.action;
   }
   return std::nullopt;
 }
@@ -338,6 +353,21 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   return line;
 }
 
+// No problem repeats a bare argument, which may be a URL with a password.
+Result<CommandLine> parse_check(ArgvParser sorted) {
+  CommandLine line;
+  line.action = Action::kCheckRedis;
+  ConfigLoader loader;
+  if (sorted.action || sorted.from_stdin || !sorted.file.empty() || !sorted.problems.empty())
+    loader.problems.emplace_back("--check-redis takes one URL or dump file, and its own flags");
+  line.check = take_check_flags(sorted.flags, loader.problems);
+  for (const Flag& flag : sorted.flags)
+    read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
+  if (!loader.problems.empty()) return Error{loader.problem_text()};
+  line.options = std::move(loader.options);
+  return line;
+}
+
 Result<CommandLine> read_configuration(CommandLine line, ArgvParser sorted, RenameCommand rename) {
   ConfigLoader loader;
   loader.directory = line.launch.directory;
@@ -385,6 +415,8 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
   if (line.action != Action::kRun && line.action != Action::kCheckConfig &&
       line.action != Action::kPrintSql)
     return line;
+  if (std::ranges::count(sorted.flags, "check-redis", &Flag::name) > 0)
+    return parse_check(std::move(sorted));
   if (std::ranges::any_of(sorted.flags, asks_for_trial)) return parse_trial(sorted);
   line.launch = {{argv.begin(), argv.end()}, current_directory()};
   return read_configuration(std::move(line), std::move(sorted), std::move(rename));

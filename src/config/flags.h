@@ -55,6 +55,20 @@ struct RestoreFlags {
   bool replaces = false, is_dry = false, keeps_expired = false;
 };
 
+// The flags of --check-redis.
+struct CheckFlags {
+  enum class Output : uint8_t { kText, kJson, kConfig, kIndexes };
+
+  std::string source;       // a URL, or the path of a dump file
+  std::string master_name;  // It chooses among the masters of a Sentinel.
+  Output output = Output::kText;
+  int64_t sample = 10'000;  // keys of all masters together
+  bool is_full_scan = false;
+  int64_t rate = 20'000;  // commands a second
+
+  bool is_file() const { return source.find("://") == std::string::npos; }
+};
+
 // How the program was started. That suffices to read its configuration again.
 struct Launch {
   std::vector<std::string> arguments;
@@ -76,6 +90,7 @@ struct CommandLine {
     kListArchive,           // --list-archive URL
     kVerifyArchive,         // --verify-archive URL
     kRestore,               // --restore URL
+    kCheckRedis,            // --check-redis URL
     kPrintReferenceConfig,  // --print-reference-config: print reference_toml()
     kPrintCommandTable,     // --print-command-table: for docs/reference/commands.md
     kPrintManPage,          // --print-man-page
@@ -88,6 +103,7 @@ struct CommandLine {
   Action action = Action::kRun;
   std::string path;  // the argument of --check-log or --dump-log
   RestoreFlags restore;
+  CheckFlags check;
   ClusterTrial trial;  // the settings for --try-cluster and --try-failover
   Options options;
   std::vector<UserSetting> users;

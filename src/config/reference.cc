@@ -60,7 +60,8 @@ void add_actions(std::string& out, bool is_short) {
   for (const ActionFlag& action : action_flags()) {
     const bool is_detail =
         is_short && (action.action == kListArchive || action.action == kVerifyArchive ||
-                     action.action == kRestore);
+                     action.action == kRestore ||
+                     (action.action == kCheckRedis && action.flag != "--check-redis"));
     if (!action.doc.empty() && !is_detail)
       out += "  " + padded(std::string(action.flag)) + std::string(action.doc) + "\n";
   }

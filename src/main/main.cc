@@ -13,6 +13,7 @@
 #include "config/option_table.h"
 #include "config/reference.h"
 #include "main/archive_commands.h"
+#include "main/check/check_redis.h"
 #include "main/cpu_lists.h"
 #include "main/into/restore_into.h"
 #include "main/login_warnings.h"
@@ -89,6 +90,7 @@ int print_sql(const CommandLine& line) {
 
 int run(std::span<const char* const> arguments) {
   Result<CommandLine> line = parse_command_line(arguments, rename_command);
+  if (!line.ok() && check::is_asked_for(arguments)) return check::report_failure(line.error());
   if (!line.ok()) return refuse_configuration(line.error());
   Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
   if (!users.ok()) return refuse_configuration(users.error());
@@ -110,6 +112,8 @@ int run(std::span<const char* const> arguments) {
       return print_sql(*line);
     case CommandLine::Action::kTryCluster:
       return line->trial.is_group() ? try_failover(line->trial) : try_cluster(line->trial);
+    case CommandLine::Action::kCheckRedis:
+      return check::run_check_redis(*line, commands());
     case CommandLine::Action::kCheckLog:
       return aof::check_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kDumpLog:

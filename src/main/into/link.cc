@@ -1,5 +1,6 @@
 #include "main/into/link.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cobnut::into {
@@ -43,6 +44,36 @@ std::optional<Answer> Link::call(const Words& words) {
   add(words);
   std::optional<std::vector<Answer>> answers = read_answers(1);
   return answers ? std::optional(std::move(answers->front())) : std::nullopt;
+}
+
+Result<std::shared_ptr<const TlsContext>> tls_of(const TargetUrl& url, const Options& options) {
+  if (!url.has_tls) return std::shared_ptr<const TlsContext>();
+  if (options.tls_ca_cert_file.empty() && options.tls_ca_cert_dir.empty())
+    return Error{"rediss:// needs --tls-ca-cert-file, the authority of the server's certificate"};
+  TlsSettings settings;
+  settings.server = {"tls-", options.tls_cert_file, options.tls_key_file,
+                     options.tls_key_file_pass};
+  settings.client = settings.server;
+  if (!options.tls_client_cert_file.empty()) {
+    settings.client = {"tls-client-", options.tls_client_cert_file, options.tls_client_key_file,
+                       options.tls_client_key_file_pass};
+  }
+  settings.ca_file = options.tls_ca_cert_file;
+  settings.ca_directory = options.tls_ca_cert_dir;
+  settings.only_connects = true;
+  return TlsContext::make(settings);
+}
+
+Fields fields_of(Bytes text, char separator, char equals) {
+  Fields fields;
+  while (!text.empty()) {
+    Bytes part = text.substr(0, text.find(separator));
+    text.remove_prefix(std::min(part.size() + 1, text.size()));
+    if (part.ends_with('\r')) part.remove_suffix(1);
+    if (const size_t at = part.find(equals); at != Bytes::npos)
+      fields.emplace(part.substr(0, at), part.substr(at + 1));
+  }
+  return fields;
 }
 
 }  // namespace cobnut::into

@@ -3,10 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "config/options.h"
+#include "main/into/target_url.h"
 #include "peer/blocking_link.h"
 
 namespace cobnut::into {
@@ -34,5 +38,12 @@ class Link : public BlockingLink {
   std::optional<std::vector<Answer>> read_answers(size_t count);
   std::optional<Answer> call(const Words& words);
 };
+
+// Returns the TLS settings for links to this URL, or nullptr for redis://.
+Result<std::shared_ptr<const TlsContext>> tls_of(const TargetUrl& url, const Options& options);
+
+// Splits a text such as "a=1,b=2", or the lines of INFO.
+using Fields = std::map<std::string, std::string>;
+Fields fields_of(Bytes text, char separator, char equals);
 
 }  // namespace cobnut::into

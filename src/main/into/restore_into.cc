@@ -22,24 +22,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-Result<std::shared_ptr<const TlsContext>> tls_of(const TargetUrl& url, const Options& options) {
-  if (!url.has_tls) return std::shared_ptr<const TlsContext>();
-  if (options.tls_ca_cert_file.empty() && options.tls_ca_cert_dir.empty())
-    return Error{"rediss:// needs --tls-ca-cert-file, the authority of the target's certificate"};
-  TlsSettings settings;
-  settings.server = {"tls-", options.tls_cert_file, options.tls_key_file,
-                     options.tls_key_file_pass};
-  settings.client = settings.server;
-  if (!options.tls_client_cert_file.empty()) {
-    settings.client = {"tls-client-", options.tls_client_cert_file, options.tls_client_key_file,
-                       options.tls_client_key_file_pass};
-  }
-  settings.ca_file = options.tls_ca_cert_file;
-  settings.ca_directory = options.tls_ca_cert_dir;
-  settings.only_connects = true;
-  return TlsContext::make(settings);
-}
-
 Result<std::vector<int64_t>> databases_with_keys(SourceServer& source) {
   Result<Answer> info = source.call({"INFO", "keyspace"});
   RETURN_IF_ERROR(info);

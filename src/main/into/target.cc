@@ -27,19 +27,6 @@ bool may_pass(const Answer& answer) {
   return answer.is_error() && std::ranges::count(kCodes, code) > 0;
 }
 
-// Splits a text such as "a=1,b=2".
-std::map<std::string, std::string> fields_of(Bytes text, char separator, char equals) {
-  std::map<std::string, std::string> fields;
-  while (!text.empty()) {
-    Bytes part = text.substr(0, text.find(separator));
-    text.remove_prefix(std::min(part.size() + 1, text.size()));
-    if (part.ends_with('\r')) part.remove_suffix(1);
-    if (const size_t at = part.find(equals); at != Bytes::npos)
-      fields.emplace(part.substr(0, at), part.substr(at + 1));
-  }
-  return fields;
-}
-
 // Returns the master, the replicas and the other members that INFO names.
 std::vector<Address> neighbours_in(std::map<std::string, std::string> info) {
   std::vector<std::string> texts = {info["master_host"] + ":" + info["master_port"]};

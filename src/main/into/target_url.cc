@@ -39,8 +39,8 @@ std::optional<Address> Address::parse(Bytes text) {
   return Address{std::string(host), port};
 }
 
-Result<TargetUrl> TargetUrl::parse(Bytes text) {
-  const Error wrong{"--into needs a URL such as redis://host:6379 or rediss://user:password@host"};
+Result<TargetUrl> TargetUrl::parse(Bytes text, const std::string& flag) {
+  const Error wrong{flag + " needs a URL such as redis://host:6379 or rediss://user:password@host"};
   TargetUrl url;
   url.has_tls = text.starts_with("rediss://");
   if (!url.has_tls && !text.starts_with("redis://")) return wrong;
@@ -54,8 +54,8 @@ Result<TargetUrl> TargetUrl::parse(Bytes text) {
   }
   if (text.ends_with('/')) text.remove_suffix(1);
   if (text.find_first_of("/?") != Bytes::npos)
-    return Error{
-        "the URL of --into names no database, since each key returns to its own: see --db"};
+    return Error{"the URL of " + flag + " must end with the port, and names no database" +
+                 (flag == "--into" ? ": see --db" : "")};
   const bool has_port = text.find(':') != Bytes::npos && !text.ends_with(']');
   const std::optional<Address> address =
       Address::parse(std::string(text) + (has_port ? "" : ":6379"));

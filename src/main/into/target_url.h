@@ -1,4 +1,4 @@
-// The argument of --into: redis://[[user][:password]@]host[:port], or rediss:// for TLS. Pure.
+// The URL of --into or --check-redis: redis://[[user][:password]@]host[:port], or rediss:// for TLS. Pure.
 #pragma once
 
 #include <compare>
@@ -26,7 +26,8 @@ struct TargetUrl {
   bool has_tls = false;
   std::string user, password;
 
-  static Result<TargetUrl> parse(Bytes text);  // An error does not repeat the text.
+  // An error names the flag, and does not repeat the text.
+  static Result<TargetUrl> parse(Bytes text, const std::string& flag = "--into");
 };
 
 }  // namespace cobnut::into

@@ -1,0 +1,64 @@
+// Node is one connection to one server of the source. It sends only the commands of
+// read_only_commands.h, at a bounded rate. Its calls block. Main thread.
+//
+// A command can fail in two ways. If the server refuses it, the Answer is an error, and the check
+// goes on. If the connection is lost, the Result is an error, which ends the check.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "main/into/link.h"
+#include "main/into/target_url.h"
+
+namespace cobnut::check {
+
+using into::Address;
+using into::Answer;
+using into::Fields;
+using into::Words;
+
+enum class Refusal : uint8_t {
+  kNone,       // The answer is no error.
+  kForbidden,  // The user lacks a permission.
+  kUnknown,    // The server has no such command or subcommand, or has renamed it.
+  kOther,      // It is another error, such as WRONGTYPE, MOVED or LOADING.
+};
+Refusal refusal_of(const Answer& answer);
+
+class Node {
+ public:
+  // `rate` is in commands a second.
+  Node(into::TargetUrl url, std::shared_ptr<const TlsContext> tls, int64_t rate);
+
+  Status connect();  // It also logs in, and reads INFO.
+
+  // REQUIRES: is_read_only() holds for each request.
+  Result<Answer> ask(const Words& request);
+  // Sends the requests in pipelines, and returns one answer for each. Large replies count as
+  // several commands for the rate.
+  Result<std::vector<Answer>> ask_all(std::span<const Words> requests);
+
+  const Address& address() const { return url_.address; }
+  // Returns a field of INFO as it was at connect(). It is empty if the server has refused INFO.
+  std::string info(const std::string& name) const;
+  const Fields& info() const { return info_; }
+
+ private:
+  Status log_in();
+  Error lost() const;
+  void keep_rate(int64_t units);
+
+  const into::TargetUrl url_;
+  const std::shared_ptr<const TlsContext> tls_;
+  const int64_t rate_;
+  into::Link link_;
+  Fields info_;
+  int64_t next_us_ = 0;  // The rate allows the next command at this time.
+};
+
+}  // namespace cobnut::check

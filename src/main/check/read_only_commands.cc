@@ -1,0 +1,34 @@
+#include "main/check/read_only_commands.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace cobnut::check {
+namespace {
+
+// The names are those of ACL rules.
+constexpr Bytes kServerCommands[] = {"ping",        "info",          "config|get", "client|list",
+                                     "module|list", "function|list", "acl|list",   "cluster|nodes"};
+
+constexpr Bytes kSentinelCommands[] = {"sentinel|masters"};
+
+constexpr Bytes kKeyCommands[] = {"select", "dbsize", "scan",         "randomkey",       "type",
+                                  "pttl",   "dump",   "memory|usage", "object|encoding", "strlen",
+                                  "hlen",   "llen",   "scard",        "zcard",           "xlen"};
+
+constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump"};
+
+}  // namespace
+
+bool is_read_only(const into::Words& request) {
+  const std::string name = to_lower(request.at(0));
+  const std::string whole = request.size() > 1 ? name + "|" + to_lower(request[1]) : name;
+  const auto has_it = [&](std::span<const Bytes> names) {
+    return std::ranges::count(names, name) > 0 || std::ranges::count(names, whole) > 0;
+  };
+  return has_it(kServerCommands) || has_it(kSentinelCommands) || has_it(kKeyCommands) ||
+         has_it(kSearchCommands);
+}
+
+}  // namespace cobnut::check

@@ -1,0 +1,130 @@
+#include "main/check/report.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "http/json.h"
+
+namespace cobnut::check {
+namespace {
+
+using http::Json;
+
+constexpr size_t kJsonTextMax = size_t{64} << 20;  // A command must not be cut.
+
+Json json_text(const std::string& text) { return Json::long_text(text, kJsonTextMax); }
+
+Json json_of_finding(const Finding& finding) {
+  constexpr const char* kNames[] = {"obstacle", "not checked", "note", "fine"};
+  return Json::object(
+      {{"kind", kNames[static_cast<size_t>(finding.kind)]}, {"text", json_text(finding.text)}});
+}
+
+Json json_of_table(const Table& table) {
+  return Json::array(table.rows, [&](const std::vector<Cell>& row) {
+    Json::Members members;
+    for (const Cell& cell : row) {
+      members.emplace_back(table.columns.at(members.size()),
+                           cell.number ? Json(*cell.number) : json_text(cell.text));
+    }
+    return Json::object(members);
+  });
+}
+
+Json json_of_section(const Section& section) {
+  Json::Members tables;
+  for (const Table& table : section.tables) tables.emplace_back(table.name, json_of_table(table));
+  return Json::object({{"title", section.title},
+                       {"findings", Json::array(section.findings, json_of_finding)},
+                       {"tables", Json::object(tables)},
+                       {"lines", Json::array(section.lines, json_text)}});
+}
+
+bool is_in(Bytes marks, char c) {
+  const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+  return is_letter || (c >= '0' && c <= '9') || marks.find(c) != Bytes::npos;
+}
+
+}  // namespace
+
+Cell Cell::count(int64_t number) {
+  Cell cell(to_text(number));
+  const int64_t first_digit = number < 0 ? 1 : 0;
+  for (int64_t at = std::ssize(cell.text) - 3; at > first_digit; at -= 3)
+    cell.text.insert(static_cast<size_t>(at), ",");
+  cell.number = number;
+  return cell;
+}
+
+Cell Cell::bytes(int64_t number) {
+  constexpr const char* kUnits[] = {"B", "KB", "MB", "GB", "TB"};
+  auto amount = static_cast<double>(number);
+  size_t unit = 0;
+  for (; amount >= 1024 && unit + 1 < std::size(kUnits); unit++) amount /= 1024;
+  char text[48];
+  snprintf(text, sizeof text, "%.*f %s", unit == 0 ? 0 : 1, amount, kUnits[unit]);
+  Cell cell(text);
+  cell.number = number;
+  return cell;
+}
+
+void Section::refused(const std::string& what, const std::string& command,
+                      const into::Answer& error) {
+  constexpr size_t kErrorBytesMax = 80;
+  const std::string cause =
+      error.is_error("NOPERM") ? "no permission" : printable(error.text, kErrorBytesMax);
+  not_checked(what + ": the server refuses " + command + " (" + cause + ").");
+}
+
+void Section::add(Kind kind, std::string text) {
+  if (std::ranges::count(findings, text, &Finding::text) == 0)
+    findings.push_back({kind, std::move(text)});
+}
+
+void Section::command(const into::Words& words) {
+  std::string& line = lines.emplace_back();
+  for (const std::string& word : words) line.append(line.empty() ? "" : " ") += quoted_word(word);
+}
+
+std::string Section::script() const {
+  std::string text;
+  for (const std::string& line : lines) text += printable(line) + "\n";
+  return text;
+}
+
+Section& Report::section(const std::string& title) {
+  const auto found = std::ranges::find(sections_, title, &Section::title);
+  return found != sections_.end() ? *found : sections_.emplace_back(Section{title});
+}
+
+int64_t Report::count(Kind kind) const {
+  int64_t sum = 0;
+  for (const Section& section : sections_)
+    sum += std::ranges::count(section.findings, kind, &Finding::kind);
+  return sum;
+}
+
+std::string Report::json() const {
+  const Json all = Json::object({{"obstacles", count(Kind::kObstacle)},
+                                 {"not_checked", count(Kind::kNotChecked)},
+                                 {"sections", Json::array(sections_, json_of_section)}});
+  return all.text() + "\n";
+}
+
+std::string quoted_word(Bytes word) {
+  const auto is_bare = [](char c) { return is_in("_-.:,/+=@%", c); };
+  if (!word.empty() && std::ranges::all_of(word, is_bare)) return std::string(word);
+  std::string text = "\"";
+  for (size_t i = 0; i < word.size(); i++) {
+    const char c = word[i];
+    const auto byte = static_cast<uint8_t>(c);
+    const bool is_json_root = word == "$" || word.substr(i).starts_with("$.");
+    const bool is_inert = is_in(" #%&'()*+,-./:;<=>?@[]^_{|}~", c) || is_json_root;
+    text += is_inert ? std::string(1, c) : "\\x" + hex_digits({&byte, 1});
+  }
+  return text + '"';
+}
+
+}  // namespace cobnut::check
