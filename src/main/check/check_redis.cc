@@ -1,27 +1,61 @@
 #include "main/check/check_redis.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
 
+#include "base/log.h"
+#include "main/check/functions.h"
 #include "main/check/indexes.h"
 #include "main/check/keys.h"
+#include "main/check/options.h"
+#include "main/check/read_only_commands.h"
 #include "main/check/report.h"
 #include "main/check/source.h"
+#include "main/check/usage.h"
 
 namespace cobnut::check {
 namespace {
 
 using Output = CheckFlags::Output;
 
-Status fill_report(const CommandLine& line, const CommandTable&, Report& report) {
-  const Output output = line.check.output;
+// The statistics come first, before the check's own commands have added to them.
+Status check_all(const CheckFlags& flags, const CommandTable& commands, Source& source,
+                 Report& report) {
+  if (flags.output == Output::kIndexes) return check_indexes(source, report);
+  if (flags.output == Output::kConfig) return check_options(source, flags, commands, report);
+  if (!source.is_file()) {
+    RETURN_IF_ERROR(check_usage(source, commands, report));
+    RETURN_IF_ERROR(check_functions(source, commands, report));
+    RETURN_IF_ERROR(check_options(source, flags, commands, report));
+  }
+  RETURN_IF_ERROR(check_keys(source, flags, report));
+  return check_indexes(source, report);
+}
+
+void advise_permissions(const Source& source, Report& report) {
+  if (std::ranges::none_of(source.masters, &Node::was_forbidden) &&
+      std::ranges::none_of(source.replicas, &Node::was_forbidden))
+    return;
+  Section& section = report.section("Permissions");
+  section.note("The user lacks permissions. This one has all that the check needs:");
+  section.lines.push_back("ACL SETUSER cobnut-check on >PASSWORD " +
+                          sufficient_rules(source.masters.front().known_commands()));
+}
+
+Status fill_report(const CommandLine& line, const CommandTable& commands, Report& report) {
   Source source;
-  if (line.check.is_file()) source.dump_path = line.check.source;
-  if (!source.is_file()) RETURN_IF_ERROR(connect_source(line, source, report));
-  if (output == Output::kText || output == Output::kJson)
-    RETURN_IF_ERROR(check_keys(source, line.check, report));
-  if (output != Output::kConfig) RETURN_IF_ERROR(check_indexes(source, report));
+  if (!line.check.is_file()) {
+    RETURN_IF_ERROR(connect_source(line, source, report));
+  } else if (access(line.check.source.c_str(), F_OK) == 0) {
+    source.dump_path = line.check.source;
+  } else {  // The argument may be a mistyped URL with a password.
+    return Error{"there is no such dump file, and a URL begins with redis:// or rediss://"};
+  }
+  RETURN_IF_ERROR(check_all(line.check, commands, source, report));
+  advise_permissions(source, report);
   return Ok{};
 }
 
@@ -37,6 +71,7 @@ std::string output_of(Report& report, Output output) {
 
 int run_check_redis(const CommandLine& line, const CommandTable& commands) {
   signal(SIGPIPE, SIG_IGN);
+  log::set_level(log::Level::kNothing);  // A library of functions may log while it loads.
   Report report;
   if (const Status filled = fill_report(line, commands, report); !filled.ok())
     return report_failure(filled.error());

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -35,7 +36,8 @@ class Node {
   // `rate` is in commands a second.
   Node(into::TargetUrl url, std::shared_ptr<const TlsContext> tls, int64_t rate);
 
-  Status connect();  // It also logs in, and reads INFO.
+  // It also logs in and reads INFO, all within a few seconds. No error has the user or password.
+  Status connect();
 
   // REQUIRES: is_read_only() holds for each request.
   Result<Answer> ask(const Words& request);
@@ -47,10 +49,22 @@ class Node {
   // Returns a field of INFO as it was at connect(). It is empty if the server has refused INFO.
   std::string info(const std::string& name) const;
   const Fields& info() const { return info_; }
+  bool is_sentinel() const;
+  bool is_valkey() const { return info_.contains("valkey_version"); }
+  bool is_before(Bytes redis_version) const;  // It is false if the version is not known.
+  std::string product() const;                // "Redis 7.0.15"
+
+  bool was_forbidden() const { return was_forbidden_; }  // It has refused something with NOPERM.
+  // The names of the commands so far that the server knows, in lower case.
+  const std::set<std::string>& known_commands() const { return known_commands_; }
 
  private:
-  Status log_in();
-  Error lost() const;
+  Status open();
+  Status greet();
+  Result<std::string> log_in();
+  Status read_info();
+  Result<std::vector<Answer>> exchange(std::span<const Words> requests);
+  Error lost(int64_t waited_ms) const;
   void keep_rate(int64_t units);
 
   const into::TargetUrl url_;
@@ -58,6 +72,9 @@ class Node {
   const int64_t rate_;
   into::Link link_;
   Fields info_;
+  bool is_connected_ = false;
+  bool was_forbidden_ = false;
+  std::set<std::string> known_commands_;
   int64_t next_us_ = 0;  // The rate allows the next command at this time.
 };
 

@@ -8,10 +8,11 @@ namespace cobnut::check {
 namespace {
 
 // The names are those of ACL rules.
-constexpr Bytes kServerCommands[] = {"ping",        "info",          "config|get", "client|list",
-                                     "module|list", "function|list", "acl|list",   "cluster|nodes"};
+constexpr Bytes kServerCommands[] = {"info",          "config|get",    "client|list",
+                                     "module|list",   "function|list", "acl|list",
+                                     "cluster|slots", "cluster|info"};
 
-constexpr Bytes kSentinelCommands[] = {"sentinel|masters"};
+constexpr Bytes kSentinelCommands[] = {"sentinel|masters", "sentinel|replicas"};
 
 constexpr Bytes kKeyCommands[] = {"select", "dbsize", "scan",         "randomkey",       "type",
                                   "pttl",   "dump",   "memory|usage", "object|encoding", "strlen",
@@ -29,6 +30,17 @@ bool is_read_only(const into::Words& request) {
   };
   return has_it(kServerCommands) || has_it(kSentinelCommands) || has_it(kKeyCommands) ||
          has_it(kSearchCommands);
+}
+
+std::string sufficient_rules(const std::set<std::string>& known) {
+  std::string rules = "~*";
+  const auto allow = [&](std::span<const Bytes> names) {
+    for (const Bytes name : names) rules.append(" +").append(name);
+  };
+  allow(kServerCommands);
+  allow(kKeyCommands);
+  if (known.contains("ft._list")) allow(kSearchCommands);
+  return rules;
 }
 
 }  // namespace cobnut::check

@@ -113,6 +113,21 @@ std::string Report::json() const {
   return all.text() + "\n";
 }
 
+std::string listed(const std::vector<std::string>& names) {
+  constexpr size_t kNamesMax = 12, kNameBytesMax = 64;
+  std::string text;
+  for (size_t i = 0; i < std::min(names.size(), kNamesMax); i++) {
+    if (i > 0) text += i + 1 == names.size() ? " and " : ", ";
+    text += printable(names[i], kNameBytesMax);
+  }
+  if (names.size() <= kNamesMax) return text;
+  return text + " and " + to_text(static_cast<int64_t>(names.size() - kNamesMax)) + " more";
+}
+
+std::string counted(int64_t number, const std::string& noun) {
+  return Cell::count(number).text + " " + noun + (number == 1 ? "" : "s");
+}
+
 std::string quoted_word(Bytes word) {
   const auto is_bare = [](char c) { return is_in("_-.:,/+=@%", c); };
   if (!word.empty() && std::ranges::all_of(word, is_bare)) return std::string(word);

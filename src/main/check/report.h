@@ -76,6 +76,10 @@ class Report {
   std::deque<Section> sections_;
 };
 
+// Returns "a, b and c". A long list ends with the number of the others.
+std::string listed(const std::vector<std::string>& names);
+std::string counted(int64_t number, const std::string& noun);  // "1 call", "1,200 calls"
+
 // Returns the word as it is, or in double quotes. redis-cli and configuration files read it back,
 // and a shell expands nothing in it.
 std::string quoted_word(Bytes word);

@@ -10,7 +10,7 @@ namespace {
 
 constexpr size_t kColumnsMax = 100;
 constexpr size_t kFindingBytesMax = 1000, kCellBytesMax = 40;
-constexpr size_t kFindingsMax = 8;  // of one kind in one section
+constexpr size_t kFindingsMax = 8;  // for each kind in each section
 constexpr size_t kRowsMax = 10, kLinesMax = 12;
 constexpr Bytes kLabels[] = {"  OBSTACLE     ", "  not checked  ", "  note         ",
                              "  fine         "};

@@ -6,10 +6,6 @@
 namespace cobnut::into {
 namespace {
 
-// The payload of DUMP has no limit. CLUSTER SLOTS is the deepest reply.
-constexpr ReplyLimits kAnswerLimits{
-    .bulk_bytes_max = size_t{1} << 40, .elements_max = 1 << 24, .depth_max = 8};
-
 Answer answer_of(const ParsedReply& reply) {
   Answer answer{reply.kind, std::string(reply.text), reply.integer};
   for (const ParsedReply& element : reply.elements) answer.elements.push_back(answer_of(element));
@@ -33,7 +29,7 @@ std::optional<std::vector<Answer>> Link::read_answers(size_t count) {
   if (!flush()) return std::nullopt;
   std::vector<Answer> answers;
   while (answers.size() < count) {
-    const std::optional<ParsedReply> reply = read_reply(kAnswerLimits);
+    const std::optional<ParsedReply> reply = read_reply(limits);
     if (!reply) return std::nullopt;
     answers.push_back(answer_of(*reply));
   }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "config/options.h"
 #include "main/into/target_url.h"
 #include "peer/blocking_link.h"
@@ -31,12 +32,17 @@ struct Answer {
 
 class Link : public BlockingLink {
  public:
-  Link() : BlockingLink([] { return false; }) {}
+  Link() : BlockingLink([this] { return is_late(); }) {}
 
   void add(const Words& words);
   // Sends the added requests, and reads so many replies. Nothing: the link has broken.
   std::optional<std::vector<Answer>> read_answers(size_t count);
   std::optional<Answer> call(const Words& words);
+  bool is_late() const { return monotonic_clock_ms() >= deadline_ms; }
+
+  int64_t deadline_ms = INT64_MAX;  // No call waits beyond this monotonic time.
+  // The payload of DUMP has no limit. CLUSTER SLOTS is the deepest reply.
+  ReplyLimits limits{.bulk_bytes_max = size_t{1} << 40, .elements_max = 1 << 24, .depth_max = 8};
 };
 
 // Returns the TLS settings for links to this URL, or nullptr for redis://.

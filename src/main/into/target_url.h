@@ -1,4 +1,5 @@
-// The URL of --into or --check-redis: redis://[[user][:password]@]host[:port], or rediss:// for TLS. Pure.
+// The URL of --into or --check-redis: redis://[[user][:password]@]host[:port], or rediss:// for
+// TLS. Pure.
 #pragma once
 
 #include <compare>

@@ -1,13 +1,17 @@
 """Starts real servers, and runs `cobnut --check-redis` against them."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
+import pathlib
+import socketserver
 import subprocess
-from collections.abc import Mapping, Sequence
+import threading
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from tests.harness import WAIT_SECONDS, Fixture, Server, programs
+from tests.harness import HOST, WAIT_SECONDS, Fixture, Server, programs, resp
 from tests.harness.needs import require
 
 REDIS_7, REDIS_8, VALKEY_9 = "Redis 7.0", "Redis 8.8", "Valkey 9.1"
@@ -64,10 +68,34 @@ class SwitchingFixture(Fixture):
                   environment: Mapping[str, str] | None = None) -> subprocess.CompletedProcess[str]:
         """`source` is a server, a URL or the path of a dump."""
         where = source if isinstance(source, str) else f"redis://{source.address}"
-        inherited = {name: value for name, value in os.environ.items() if name != "REDISCLI_AUTH"}
+        inherited = {name: value for name, value in os.environ.items() if not name.endswith("_AUTH")}
         return subprocess.run([self.binary, "--check-redis", where, *map(str, flags)], stdin=subprocess.DEVNULL,
                               capture_output=True, encoding="utf-8", check=False, timeout=10 * WAIT_SECONDS,
                               env={**inherited, **(environment or {})})
 
     def check(self, source: Server | str, *flags: object, environment: Mapping[str, str] | None = None) -> Report:
         return Report(self.run_check(source, "--json", *flags, environment=environment))
+
+    @contextlib.contextmanager
+    def trial(self, lines: Sequence[str], flags: Sequence[object] = ()) -> Iterator[Server]:
+        """Cobnut with these lines as its file. The harness chooses the port and the directory."""
+        path = pathlib.Path(self.folder, f"{self.next_name()}.conf")
+        path.write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
+        with self.running(flags, file=str(path)) as server:
+            yield server
+
+    @contextlib.contextmanager
+    def scripted(self, replies: Mapping[str, bytes]) -> Iterator[str]:
+        """The URL of a mock with these replies, by the words of their requests. It knows no other command but PING."""
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(self) -> None:
+                while self.rfile.peek():  # type: ignore[attr-defined]
+                    request = b" ".join(resp.read(self.rfile)).decode()
+                    self.wfile.write({"PING": b"+PONG\r\n", **replies}.get(request, b"-ERR unknown command\r\n"))
+
+        with socketserver.ThreadingTCPServer((HOST, 0), Handler) as mock:
+            threading.Thread(target=mock.serve_forever, daemon=True).start()
+            try:
+                yield f"redis://{HOST}:{mock.server_address[1]}"
+            finally:
+                mock.shutdown()

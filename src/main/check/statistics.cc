@@ -1,0 +1,46 @@
+#include "main/check/statistics.h"
+
+#include <algorithm>
+
+#include "base/numbers.h"
+#include "base/text.h"
+#include "main/into/link.h"
+
+namespace cobnut::check {
+namespace {
+
+constexpr size_t kLibrariesMax = 1000;  // Clients choose these names.
+
+void add_count(int64_t& sum, const std::string& text) {
+  sum += std::clamp<int64_t>(parse_int(text).value_or(0), 0, INT64_MAX - sum);
+}
+
+}  // namespace
+
+void Statistics::add_commandstats(Bytes info) {
+  constexpr Bytes kPrefix = "cmdstat_";
+  for (const auto& [name, line] : into::fields_of(info, '\n', ':')) {
+    into::Fields numbers = into::fields_of(line, ',', '=');
+    if (!name.starts_with(kPrefix) || numbers["calls"] == "0") continue;
+    Calls& calls = commands[to_lower(name.substr(kPrefix.size()))];
+    add_count(calls.all, numbers["calls"]);
+    add_count(calls.failed, numbers["failed_calls"]);
+  }
+}
+
+void Statistics::add_clients(Bytes client_list) {
+  while (!client_list.empty()) {
+    const Bytes line = client_list.substr(0, client_list.find('\n'));
+    client_list.remove_prefix(std::min(line.size() + 1, client_list.size()));
+    into::Fields client = into::fields_of(line, ' ', '=');
+    const std::string command = to_lower(client["cmd"]);
+    const bool is_server = client["flags"].find_first_of("MS") != std::string::npos;
+    if (is_server || command.empty() || command == "null" || command == "client|list") continue;
+    commands.try_emplace(command, Calls{.all = 1});
+    if (client["lib-name"].empty()) continue;
+    const std::string library = client["lib-name"] + " " + client["lib-ver"];
+    if (libraries.size() < kLibrariesMax || libraries.contains(library)) libraries[library]++;
+  }
+}
+
+}  // namespace cobnut::check
