@@ -18,15 +18,15 @@ def expect_failure(run, *causes):
 
 
 @contextlib.contextmanager
-def impostor(answer):
-    """Yields the address of a server that gives `answer(bytes)` for whatever it reads, and the list of those bytes."""
+def impostor(greeting):
+    """Yields the address of a server that answers everything with `greeting`, and the list of what it reads."""
     received = []
 
     def serve():
         with contextlib.suppress(OSError), listener.accept()[0] as connection:
             while request := connection.recv(4096):
                 received.append(request)
-                connection.sendall(answer(request))
+                connection.sendall(greeting)
 
     with socket.create_server((HOST, 0)) as listener:
         threading.Thread(target=serve, daemon=True).start()
@@ -124,10 +124,8 @@ def test_tls(fixture):
         expect_failure(fixture.run_check(url, *identity), "--tls-ca-cert-file")
         expect_failure(fixture.run_check(url, "--tls-ca-cert-file", other.own.cert, *identity), "certificate")
         expect_failure(fixture.run_check(f"redis://{HOST}:{port}"), "rediss://")
-
-        stranger = ours.sign("stranger", "DNS:stranger.invalid")
-        server.order("CONFIG", "SET", "tls-cert-file", stranger.cert, "tls-key-file", stranger.key)
-        expect_failure(fixture.run_check(url, *trust, *identity), "TLS")
+        expect_failure(fixture.run_check(url, *trust, "--tls-cert-file", other.client.cert,
+                                         "--tls-key-file", other.client.key), "certificate")
     expect_failure(fixture.run_check(f"rediss://{server.address}", *trust), "redis://")
 
 
@@ -161,10 +159,10 @@ def test_no_redis(fixture):
     """a server of another kind is named as such, and does not get the password"""
     for greeting in (b"HTTP/1.1 400 Bad Request\r\n\r\n", b"ERROR\r\n", b"+OK POP3 \x1b[2J\r\n", b"$99999999999\r\n",
                      b"*1\r\n" * 100):
-        with impostor(lambda _: greeting) as (address, received):
+        with impostor(greeting) as (address, received):
             expect_failure(fixture.run_check(f"redis://:{SECRET}@{address}"), "is no Redis")
         assert received and SECRET.encode() not in b"".join(received), received
-    with impostor(lambda _: b"+PONG\r\n") as (address, _):
+    with impostor(b"+PONG\r\n") as (address, _):
         expect_failure(fixture.run_check(f"redis://{address}"), "no redis_version")
 
 
@@ -177,12 +175,5 @@ def test_hang(fixture):
 
 def test_lost_connection(fixture):
     """a connection that breaks later gives no report"""
-    def answer(request):
-        if b"PING" in request:
-            return b"+PONG\r\n"
-        if request.endswith(b"INFO\r\n"):
-            return b"$19\r\nredis_version:7.0.0\r\n"
-        raise ConnectionError
-
-    with impostor(answer) as (address, _):
-        expect_failure(fixture.run_check(f"redis://{address}"), "was lost")
+    with fixture.scripted({"INFO": b"+redis_version:7.0.0\r\n", "CLIENT LIST": b"garbage\r\n"}) as url:
+        expect_failure(fixture.run_check(url), "was lost")

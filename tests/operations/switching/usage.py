@@ -6,7 +6,7 @@ import subprocess
 from tests.harness import ROOT, WAIT_SECONDS
 from tests.harness.needs import python_with
 
-from .fixture import REDIS_8
+from .fixture import REDIS_8, VALKEY_9
 
 LIBRARY = "#!lua name={0}\n{1}\nredis.register_function('{0}', function() {2} end)"
 
@@ -86,8 +86,8 @@ def test_functions(fixture):
     """libraries are loaded, and searched for missing commands"""
     for kind in fixture.kinds():
         server = fixture.source(kind)
-        server.ask("FUNCTION", "LOAD", LIBRARY.format("good", "redis.log(redis.LOG_WARNING, 'hello')",
-                                                      "redis.call('get', 'a'); redis.call('H' .. 'GET')"))
+        logging = "redis.log(redis.LOG_WARNING, 'hello')" if kind != VALKEY_9 else ""  # It crashes Valkey 9.1.0.
+        server.ask("FUNCTION", "LOAD", LIBRARY.format("good", logging, "redis.call('get', 'a'); redis.call('H' .. 'GET')"))
         fixture.check(server).expect("Commands", "fine", "loads each library")
         server.ask("FUNCTION", "LOAD", LIBRARY.format("series", "", 'redis.pcall( "ts.add", 1); redis.set_repl(0)'))
         report = fixture.check(server)
