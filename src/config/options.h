@@ -168,6 +168,7 @@ struct Options {
   std::string appenddirname = "appendonlydir";    // Redis's files, which a first start reads
   std::string appendfilename = "appendonly.aof";
   bool aof_load_truncated = true;
+  bool skip_unsupported_keys = false;
   LogCorrupt log_corrupt = LogCorrupt::kStop;
   uint64_t min_free_disk = 256 << 20;  // bytes; 0: not looked at
 

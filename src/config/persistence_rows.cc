@@ -112,6 +112,13 @@ const Option kPersistenceTable[] = {
      .doc =
          "Start even if the AOF is truncated, as after a power cut, and drop its incomplete end."},
     {.table = "persistence",
+     .name = "skip-unsupported-keys",
+     .field = &Options::skip_unsupported_keys,
+     .runtime = Runtime::kLocal,
+     .ours = true,
+     .doc = "Load the data of Redis or Valkey without the keys whose types Cobnut lacks, such as "
+            "vector sets. A replica also skips its master's writes to them."},
+    {.table = "persistence",
      .name = "log-corrupt",
      .field = enum_field<&Options::log_corrupt>(),
      .names = kLogCorrupt,

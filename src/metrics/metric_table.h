@@ -120,6 +120,7 @@ struct ServerStats {
   uint64_t changes_since_save = 0, saves = 0;
   uint64_t save_value_bytes = 0, save_name_bytes = 0;
   uint64_t last_load_keys = 0, last_load_expired = 0;
+  uint64_t unsupported_keys_skipped = 0, unsupported_commands_skipped = 0;
   int64_t last_save_s = 0, last_save_took_s = -1, save_takes_s = -1;
 
   // the AOF, and its compactions, which write all keys anew

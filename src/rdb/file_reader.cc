@@ -11,6 +11,7 @@
 #include "rdb/format.h"
 #include "rdb/hash_templates.h"
 #include "rdb/module_fields.h"
+#include "rdb/skip.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -106,7 +107,7 @@ class FileParser {
     next_.name = in_.text(&name_);
     if (in_.failed()) return Ok{};
     const bool has_template = refers_to_template(static_cast<ValueType>(type));
-    if (!has_template && !is_known_type(type, in_)) return unknown_type();
+    if (!has_template && !is_known_type(type, in_)) return skip_unsupported_key();
     if (!(has_template ? read_templated_hash() : read_key_(next_, in_)))
       return Error{shown_key() + " can't be read"};
     next_ = {.db = next_.db};
@@ -134,44 +135,24 @@ class FileParser {
            " of database " + std::to_string(next_.db);
   }
 
-  Error unknown_type() {
-    std::string what = "a value of type " + std::to_string(next_.type);
-    if (next_.type == kTypeArray) what = "an array";
-    if (next_.type == kTypeOldModule || static_cast<ValueType>(next_.type) == ValueType::kModule) {
-      const uint64_t id = in_.length();
-      what = "a value of the module type " + module_type(id) + " in version " +
-             std::to_string(id & kModuleVersionMask);
+  Status skip_unsupported_key() {
+    const std::string type = unsupported_type_name(next_.type, in_);
+    const std::string shown = shown_key();  // Skipping releases the bytes of the name.
+    info_.unsupported.add(type, next_.db, next_.name);
+    if (!skip_unsupported_value(in_, next_.type, forget_)) {
+      return Error{shown + " holds a value of " + type +
+                   ", whose end cannot be found, so not even skip-unsupported-keys helps. The "
+                   "unsupported types up to there are " +
+                   info_.unsupported.describe("Delete such keys on the server that wrote it")};
     }
-    return Error{shown_key() + " holds " + what +
-                 ", which this server does not have: delete the key on the server that wrote the "
-                 "file, and save again"};
+    if (in_.failed()) return Error{shown + " can't be read"};
+    next_ = {.db = next_.db};
+    return Ok{};
   }
 
-  static std::string module_type(uint64_t id) {
-    constexpr Bytes kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    constexpr unsigned kLetterBits = 6, kNameLetters = 9;
-    std::string name;
-    for (unsigned i = 1; i <= kNameLetters; i++)
-      name += kLetters[id >> (64 - i * kLetterBits) & 63];
-    return name;
-  }
-
-  // Each field of a module's data begins with its kind, so the data can be skipped without the
-  // module.
   Status skip_module_data() {
-    using enum ModuleField;
-    std::string module = module_type(in_.length());
-    for (auto field = in_.fixed<ModuleField>(); field != kEnd; field = in_.fixed<ModuleField>()) {
-      if (field == kSigned || field == kUnsigned) {
-        in_.length();
-      } else if (field == kFloat || field == kDouble) {
-        in_.raw(field == kFloat ? sizeof(float) : sizeof(double));
-      } else if (field == kString) {
-        in_.skip_text();
-      } else {
-        in_.fail();
-      }
-    }
+    std::string module = module_type_name(in_.length());
+    skip_module_fields(in_, forget_);
     if (info_.skipped_modules.size() < kModulesNamedMax)
       info_.skipped_modules.insert(std::move(module));
     return Ok{};
@@ -259,6 +240,9 @@ class FileParser {
   const ReadKey& read_key_;
   const std::function<void(const FileInfo&)>& progress_;
   const Follows follows_;
+  const BetweenParts forget_ = [this] {
+    if (!in_.failed()) file_.forget(file_.all().data() + offset());
+  };
   uint16_t version_ = 0;
   FileKey next_;
   std::string name_;

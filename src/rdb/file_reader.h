@@ -1,6 +1,6 @@
 // Reads a dump.rdb of any server since Redis 2. The bytes are untrusted: what is wrong becomes an
-// Error that names the place. A key whose type this server does not have is an error too, since it
-// could not be kept.
+// Error that names the place. Keys of unsupported types are skipped and counted, and the caller
+// decides whether the file is of use without them.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "keyspace/keyspace.h"
 #include "rdb/origin.h"
 #include "rdb/reader.h"
+#include "rdb/unsupported_keys.h"
 
 namespace cobnut::rdb {
 
@@ -41,7 +42,8 @@ struct FileKey {
 };
 
 struct FileInfo {
-  uint64_t keys = 0;
+  uint64_t keys = 0;  // without the unsupported ones
+  UnsupportedKeys unsupported;
   size_t bytes = 0;                    // how much of the file was read
   uint64_t used_memory = 0;            // what the writing server used; 0: the file does not say
   std::vector<std::string> libraries;  // the code of each function library

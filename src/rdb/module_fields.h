@@ -17,6 +17,14 @@ constexpr uint64_t kRedisBloomId = 0x3016e5a289bef804;   // MBbloom-- 4
 constexpr uint64_t kValkeyBloomId = 0x6e5a2899f96dac01;  // bloomfltr 1
 constexpr uint64_t kSuggestionsId = 0x7286e7badb2e8001;  // cobnutsug 1: only Cobnut
 
+inline std::string module_type_name(uint64_t id) {
+  constexpr Bytes kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  constexpr unsigned kLetterBits = 6, kNameLetters = 9;
+  std::string name;
+  for (unsigned i = 1; i <= kNameLetters; i++) name += kLetters[id >> (64 - i * kLetterBits) & 63];
+  return name;
+}
+
 enum class ModuleField : uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
 
 class ModuleWriter {

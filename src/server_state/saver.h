@@ -69,6 +69,9 @@ struct SaveState {
   std::atomic<uint64_t> loading_used_memory{0};           // as dump.rdb reports it; 0: unknown
   std::atomic<int64_t> loading_began_s{0};                // Unix time, as the others
   std::atomic<uint64_t> keys_loaded{0}, keys_expired{0};  // in the last dump that was loaded
+  // skip-unsupported-keys has left out so many keys of that dump, and so many commands since the
+  // start.
+  std::atomic<uint64_t> keys_skipped{0}, commands_skipped{0};
 
   std::atomic<bool> running{false};        // BGSAVE
   std::atomic<bool> snapshot_runs{false};  // all keys are written for replicas

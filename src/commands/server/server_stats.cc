@@ -99,6 +99,8 @@ void gather_saving(const SaveState& saving, ServerStats& stats) {
   stats.saving = saving.running.load() || saving.snapshot_runs.load();
   stats.last_load_keys = saving.keys_loaded.load();
   stats.last_load_expired = saving.keys_expired.load();
+  stats.unsupported_keys_skipped = saving.keys_skipped.load();
+  stats.unsupported_commands_skipped = saving.commands_skipped.load();
   stats.last_save_ok = saving.last_ok.load();
   stats.last_save_s = saving.last_save_s.load();
   stats.last_save_took_s = saving.last_took_s.load();

@@ -22,6 +22,7 @@
 #include "persist/file_bytes.h"
 #include "persist/snapshot/aof_dialect.h"
 #include "persist/snapshot/dump_file.h"
+#include "persist/snapshot/skipped_commands.h"
 
 namespace cobnut {
 namespace {
@@ -243,11 +244,19 @@ class Importer {
       make_room_after(argv);
       return Ok{};
     }
+    if (const auto skipped = as_skipped_command(server_, argv, db_)) return skip(*skipped);
     const auto others = translate_request(argv);
     if (!others) return run_here(argv);
     for (const std::vector<std::string>& other : *others) {
       RETURN_IF_ERROR(run_here(Argv(other.begin(), other.end())));
     }
+    return Ok{};
+  }
+
+  Status skip(const SkippedCommand& skipped) {
+    server_.saving.commands_skipped.fetch_add(1);
+    if (skipped.replaced_key)
+      RETURN_IF_ERROR(replay_.run_request(Argv{"del", *skipped.replaced_key}, skipped.db));
     return Ok{};
   }
 
@@ -269,7 +278,7 @@ class Importer {
           argv.size() > 1 ? " (" + in_quotes(argv[1].substr(0, kNameShown)) + ")" : "";
       return Error{failed.error() + key +
                    ". If this server has no such type, delete the key on the server that wrote the "
-                   "file. Then run BGREWRITEAOF there"};
+                   "file and run BGREWRITEAOF there, or set skip-unsupported-keys to yes"};
     }
     if (!failed->empty() && failures_++ == 0) first_failure_ = *failed;
     return Ok{};
@@ -372,6 +381,10 @@ Result<bool> import_aof(Server& server, const std::string& directory, const AofI
     log::warning("aof", "%llu commands of the append-only file failed, the first one: %s",
                  static_cast<unsigned long long>(importer.failures()),
                  importer.first_failure().c_str());
+  }
+  if (const uint64_t skipped = server.saving.commands_skipped.load(); skipped > 0) {
+    log::warning("aof", "skip-unsupported-keys has left out %llu commands of the append-only file",
+                 static_cast<unsigned long long>(skipped));
   }
   log::info("aof", "Redis's append-only file is loaded files=%zu ms=%lld", parts.size(),
             static_cast<long long>(monotonic_clock_ms() - began_ms));

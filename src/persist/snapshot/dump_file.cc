@@ -233,6 +233,18 @@ Status write_dump_at(Server& server, const std::string& path, const rdb::Origin&
   return finished.ok() ? (*file)->replace() : finished;
 }
 
+Status accept_unsupported(Server& server, const rdb::UnsupportedKeys& unsupported,
+                          const DumpLoadOptions& how) {
+  if (unsupported.keys() > 0) {
+    if (!how.skips_unsupported && !server.options.current().skip_unsupported_keys)
+      return Error{unsupported.refusal()};
+    log::warning("save", "skip-unsupported-keys has left out keys: %s",
+                 unsupported.describe("No file that this server writes will have them").c_str());
+  }
+  server.saving.keys_skipped.store(unsupported.keys());
+  return Ok{};
+}
+
 Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const DumpLoadOptions& how,
                                  rdb::Follows follows) {
   Status has_database = Ok{};
@@ -251,6 +263,7 @@ Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const Dum
   auto info = rdb::read_file(file, key, progress, follows);
   RETURN_IF_ERROR(has_database);
   if (!info.ok()) return info;
+  RETURN_IF_ERROR(accept_unsupported(server, info->unsupported, how));
   for (const std::string& module : info->skipped_modules) {
     log::warning("save",
                  "the auxiliary data of the module type %s are skipped, because this server lacks "
@@ -289,8 +302,8 @@ Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadO
 }
 
 // Each value is made in a keyspace of its own, and dropped.
-Result<uint64_t> check_dump(Server& server, rdb::FileInput& file,
-                            const std::function<bool()>& goes_on) {
+Result<rdb::FileInfo> check_dump(Server& server, rdb::FileInput& file,
+                                 const std::function<bool()>& goes_on) {
   const int databases = server.shards[0]->keyspace.databases();
   Keyspace scratch(0, kSlots, 1, server.pages, large_allocator(AllocatorKind::kPooled), 0);
   Status has_database = Ok{};
@@ -305,7 +318,7 @@ Result<uint64_t> check_dump(Server& server, rdb::FileInput& file,
   RETURN_IF_ERROR(has_database);
   RETURN_IF_ERROR(info);
   RETURN_IF_ERROR(check_database(info->origin.db, databases));
-  return info->keys;
+  return info;
 }
 
 Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file) {

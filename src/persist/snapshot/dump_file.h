@@ -40,6 +40,8 @@ Status write_dump(Server& server, const std::string& path);
 
 struct DumpLoadOptions {
   bool replaces = false;  // a duplicate key replaces the old one, and is no error
+  // Keys of unsupported types are left out even without skip-unsupported-keys.
+  bool skips_unsupported = false;
   // The load calls it every few thousand keys. It may unlock all shards and lock them again.
   std::function<void(size_t bytes)> progress;
   // The load fails when this returns false.
@@ -53,10 +55,10 @@ struct DumpLoadOptions {
 // REQUIRES: all shards are held.
 Result<uint64_t> load_dump(Server& server, const std::string& path, const DumpLoadOptions& how);
 Result<uint64_t> load_dump(Server& server, rdb::FileInput& file, const DumpLoadOptions& how);
-// Reads all of a file without storing anything, to check that load_dump() would accept it. Returns
-// how many keys it has.
-Result<uint64_t> check_dump(Server& server, rdb::FileInput& file,
-                            const std::function<bool()>& goes_on);
+// Reads all of a file without storing anything, to check that load_dump() would accept it. The
+// caller judges FileInfo::unsupported.
+Result<rdb::FileInfo> check_dump(Server& server, rdb::FileInput& file,
+                                 const std::function<bool()>& goes_on);
 // Loads the RDB preamble of a longer file. The other data begin at FileInfo::bytes.
 Result<rdb::FileInfo> load_dump_part(Server& server, rdb::FileInput& file);
 

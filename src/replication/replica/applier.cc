@@ -256,6 +256,8 @@ void Applier::take(std::span<const Bytes> argv, Effects* effects) {
                     effects);
   } else if (is(name, "echo")) {
     with_hidden_command(argv, [&](auto hidden) { repeat(hidden, effects, gives_map_ttl); });
+  } else if (const auto skipped = as_skipped_command(server_, argv, db_)) {
+    skip(name, *skipped, effects);
   } else if (purge_ = SlotPurge::of(argv); !purge_) {
     const auto others = translate_request(argv);
     if (!others) return repeat(argv, effects, gives_map_ttl);
@@ -281,6 +283,17 @@ void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_m
   if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(argv, *ran);
   problem_ = Problem{ran->substr(1), Problem::Remedy::kFullSync};
   is_torn_ = in_transaction_ || (replayed_row(argv)->flags & kMayYield) != 0;
+}
+
+void Applier::skip(Bytes command, const SkippedCommand& skipped, Effects* effects) {
+  constexpr size_t kShown = 128;  // bytes
+  server_.saving.commands_skipped.fetch_add(1, std::memory_order_relaxed);
+  if (!std::exchange(has_skipped_, true)) first_skipped_name_ = printable(command, kShown);
+  if (!skipped.replaced_key) return;
+  const Bytes deletion[] = {"del", *skipped.replaced_key};
+  const int selected = std::exchange(db_, skipped.db);
+  repeat(deletion, effects);
+  db_ = selected;
 }
 
 // The command succeeded on the master, so from here on the replica's data may differ from the
@@ -327,6 +340,13 @@ void Applier::finished(Mailbox& me) {
 
 void Applier::end_part() {
   for (const std::string& failure : std::exchange(told_, {})) tell_failure(failure);
+  if (!first_skipped_name_.empty()) {
+    log::warning(
+        "replication",
+        "skip-unsupported-keys has left out the master's command %s; further ones are only "
+        "counted, in cobnut_unsupported_commands_skipped",
+        std::exchange(first_skipped_name_, {}).c_str());
+  }
   if (tier_ != nullptr) tier_->end_part();
   const StreamPart part = std::exchange(part_, {});
   plan_.clear();

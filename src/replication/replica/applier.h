@@ -7,7 +7,8 @@
 // the shards of a longer slice. The replication thread applies a few single-key commands itself,
 // which saves a wake-up of both threads.
 //
-// Each command is applied, or is known to change no data, or is counted as a failure. The exception
+// Each command is applied, or is known to change no data, or is counted as skipped
+// (skipped_commands.h) or as a failure. The exception
 // is a command whose cold value cannot be read from the tier. The replica stops before that command
 // (tier_waits.h).
 //
@@ -31,6 +32,7 @@
 #include "command_api/changes/effects.h"
 #include "executor/replay.h"
 #include "executor/slot_purge.h"
+#include "persist/snapshot/skipped_commands.h"
 #include "replication/replica/incoming_stream.h"
 #include "replication/replica/slice_plan.h"
 #include "server_state/server.h"
@@ -135,6 +137,7 @@ class Applier final : private MultiShardJob {
   void take(std::span<const Bytes> argv, Effects* effects);
   bool finish_purge(Effects* effects, int64_t until_us);
   void repeat(std::span<const Bytes> argv, Effects* effects, bool gives_map_ttl = false);
+  void skip(Bytes command, const SkippedCommand& skipped, Effects* effects);
   void failed(std::span<const Bytes> argv, Bytes reply);
   void count(std::span<const Bytes> argv, uint64_t ns);
 
@@ -159,6 +162,8 @@ class Applier final : private MultiShardJob {
   uint64_t uncounted_errors_ = 0;
   std::string error_code_;  // error code of the last request, or empty if it succeeded
   std::vector<std::string> told_;
+  bool has_skipped_ = false;        // whether skip-unsupported-keys has ever left out a command
+  std::string first_skipped_name_;  // the name of the first such command, until it is logged
   std::optional<Problem> problem_;
   // Whether a transaction or script stopped halfway because a cold value could not be read.
   bool is_torn_ = false;

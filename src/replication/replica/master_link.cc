@@ -23,6 +23,9 @@ constexpr int64_t kRetryLeastMs = 1000;
 // Maximum backoff after a snapshot that this server cannot load. Each retry makes the master write
 // a whole snapshot in vain.
 constexpr int64_t kRetryMostMs = 60'000;
+// Keys of unsupported types stay until an operator acts. So that backoff grows faster and further.
+constexpr int64_t kUnsupportedRetryFactor = 4;
+constexpr int64_t kUnsupportedRetryMostMs = 900'000;
 // If the cluster bus has not heard the master for this long, packets may have been dropped. A
 // working link recovers within the same time, because even during a full sync the master sends
 // something every second.
@@ -84,6 +87,8 @@ void MasterLink::tick(int64_t now_ms) {
   options_ = home_.options();
   watch_log();
   if (stage_ == Stage::kWaits) {
+    if (options_.skip_unsupported_keys && std::exchange(unsupported_wait_ms_, 0) > 0)
+      retry_ms_ = now_ms;
     is_gated_ |= home_.backup_hooks() != nullptr && !home_.backup_hooks()->may_follow();
     const bool may_connect = !is_gated_ && !master_.host.empty() && now_ms >= retry_ms_;
     if (may_connect && is_drained() && !home_.is_log_full()) connect();
@@ -226,7 +231,7 @@ void MasterLink::on_lost(const std::string& why) {
 void MasterLink::fail(const std::string& why) {
   errors_++;
   log::warning("replication", "Connection with master lost: %s:%lld: %s", master_.host.c_str(),
-               static_cast<long long>(master_.port), printable(why, 512).c_str());
+               static_cast<long long>(master_.port), printable(why, 1024).c_str());
   disconnect();
 }
 
@@ -325,6 +330,8 @@ void MasterLink::begin_loading() {
 }
 
 void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why) {
+  if (outcome == SnapshotLoader::Outcome::kUnsupported) return refuse_unsupported(why);
+  unsupported_wait_ms_ = 0;
   if (outcome != SnapshotLoader::Outcome::kLoaded) {
     wait_longer();
     return fail("its snapshot can't be loaded: " + why);
@@ -342,6 +349,16 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   home_.link_changed();  // ROLE must show the link as up before the master gets the ACK
   send_ack(sync_offset_);
   apply_more();
+}
+
+void MasterLink::refuse_unsupported(const std::string& why) {
+  unsupported_wait_ms_ = std::clamp(unsupported_wait_ms_ * kUnsupportedRetryFactor, kRetryLeastMs,
+                                    kUnsupportedRetryMostMs);
+  fail("its snapshot can't be loaded: " + why);
+  retry_ms_ = monotonic_clock_ms() + unsupported_wait_ms_;
+  log::info("replication",
+            "the next full sync begins in %lld s, or as soon as skip-unsupported-keys is set",
+            static_cast<long long>(unsupported_wait_ms_ / 1000));
 }
 
 // ---- the stream of changes

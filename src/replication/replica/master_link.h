@@ -156,6 +156,7 @@ class MasterLink final : private PeerSocket::Owner {
   void fail(const std::string& why);
   void disconnect();
   void wait_longer();
+  void refuse_unsupported(const std::string& why);
   void begin_handshake();
   void challenge_answered(const std::string& line);
   void proof_answered(const std::string& line);
@@ -239,6 +240,8 @@ class MasterLink final : private PeerSocket::Owner {
   // none.
   int64_t due_ms_ = 0;
   int64_t wait_ms_ = 0;  // backoff before the next attempt to connect
+  // The backoff after snapshots with keys of unsupported types, or 0 if the last one had none.
+  int64_t unsupported_wait_ms_ = 0;
   uint64_t errors_ = 0;
 };
 

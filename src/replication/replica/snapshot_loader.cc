@@ -89,9 +89,9 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
   const auto goes_on = [&] {
     return !stops_.load() && server_.replication.role_epoch.load() == role_epoch;
   };
-  const Status good = check(file, goes_on);
+  const std::optional<End> refusal = refusal_of(file, goes_on);
   if (!goes_on()) return {Outcome::kAbandoned, ""};
-  if (!good.ok()) return {Outcome::kRefused, good.error()};
+  if (refusal) return *refusal;
   const std::unique_ptr<StagedDump> dump = stage_dump(file);
   auto* const all_shards = new AllShardsLock(server_);
   server_.loops[0]->post(all_shards);
@@ -105,12 +105,17 @@ SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
 }
 
 // Each pass over the file has an object of its own, which forgets what it has read.
-Status SnapshotLoader::check(int file, const std::function<bool()>& goes_on) {
+std::optional<SnapshotLoader::End> SnapshotLoader::refusal_of(
+    int file, const std::function<bool()>& goes_on) {
   auto bytes = FileBytes::take(dup(file));
-  RETURN_IF_ERROR(bytes);
-  Result<uint64_t> keys = check_dump(server_, **bytes, goes_on);
-  RETURN_IF_ERROR(keys);
-  return refuse_empty_master(*keys);
+  if (!bytes.ok()) return End{Outcome::kRefused, bytes.error()};
+  Result<rdb::FileInfo> info = check_dump(server_, **bytes, goes_on);
+  if (!info.ok()) return End{Outcome::kRefused, info.error()};
+  if (info->unsupported.keys() > 0 && !server_.options.current().skip_unsupported_keys)
+    return End{Outcome::kUnsupported, info->unsupported.refusal()};
+  const Status has_keys = refuse_empty_master(info->keys);
+  if (!has_keys.ok()) return End{Outcome::kRefused, has_keys.error()};
+  return std::nullopt;
 }
 
 // Clients write to a master as soon as it is back, so it need not be quite empty. It stays refused
@@ -177,7 +182,8 @@ Status SnapshotLoader::load_keys(int file) {
   RETURN_IF_ERROR(bytes);
   rdb::Origin origin;
   auto keys = load_dump(server_, **bytes,
-                        {.progress = [&](size_t read) { server_.saving.loaded_bytes.store(read); },
+                        {.skips_unsupported = true,  // refusal_of() has decided that
+                         .progress = [&](size_t read) { server_.saving.loaded_bytes.store(read); },
                          .goes_on = [&] { return !stops_.load(); },
                          .origin = &origin});
   RETURN_IF_ERROR(keys);

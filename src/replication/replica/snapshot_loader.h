@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -31,9 +32,10 @@ class SnapshotLoader {
  public:
   enum class Outcome : uint8_t {
     kLoaded,
-    kRefused,    // the snapshot was rejected, and the old keys are intact
-    kHalf,       // the old keys were dropped, but the new ones could not be loaded
-    kAbandoned,  // cancelled by stop() or a role change, with the old keys intact
+    kRefused,      // the snapshot was rejected, and the old keys are intact
+    kUnsupported,  // as kRefused, but only because of keys that skip-unsupported-keys leaves out
+    kHalf,         // the old keys were dropped, but the new ones could not be loaded
+    kAbandoned,    // cancelled by stop() or a role change, with the old keys intact
   };
   // Called on the thread of `home` with the outcome of the load and the reason for a failure.
   using Done = std::function<void(uint64_t role_epoch, Outcome, const std::string& why)>;
@@ -66,7 +68,7 @@ class SnapshotLoader {
   };
   void run(int file, uint64_t role_epoch);
   End load(int file, uint64_t role_epoch);
-  Status check(int file, const std::function<bool()>& goes_on);
+  std::optional<End> refusal_of(int file, const std::function<bool()>& goes_on);
   Status refuse_empty_master(uint64_t its_keys);
   std::unique_ptr<StagedDump> stage_dump(int file);
   End replace_all(int file, StagedDump* dump);
