@@ -13,9 +13,11 @@ constexpr Bytes kServerCommands[] = {"ping",        "info",          "config|get
 
 constexpr Bytes kSentinelCommands[] = {"sentinel|masters"};
 
-constexpr Bytes kKeyCommands[] = {"select", "dbsize", "scan",         "randomkey",       "type",
-                                  "pttl",   "dump",   "memory|usage", "object|encoding", "strlen",
-                                  "hlen",   "llen",   "scard",        "zcard",           "xlen"};
+constexpr Bytes kKeyCommands[] = {
+    "select",         "dbsize",          "scan",   "randomkey", "type",  "pttl",  "dump",
+    "memory|usage",   "object|encoding", "strlen", "hlen",      "llen",  "scard", "zcard",
+    "xlen",           "getrange",        "lrange", "hscan",     "sscan", "zscan", "xrange",
+    "client|no-touch"};
 
 constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump"};
 

@@ -1,0 +1,13 @@
+// Reads a value without DUMP, or only some elements of a huge one.
+#pragma once
+
+#include "main/check/keys/census.h"
+#include "main/check/keys/key_node.h"
+
+namespace cobnut::check {
+
+// `bytes` is the key's memory in the source, or 0 if that is unknown. A type that has no elements
+// to read, such as a Bloom filter, is taken for as large as it is there.
+Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, double bytes);
+
+}  // namespace cobnut::check

@@ -1,0 +1,23 @@
+// Estimates the memory that the keys of a census would take in Cobnut. For each prefix it measures
+// the keys of the highest priority, and applies their ratio to the rest.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "main/check/keys/census.h"
+
+namespace cobnut::check {
+
+struct PrefixEstimate {
+  std::string label;  // "user:*", the name of a single key, or "(other keys)"
+  double keys = 0;
+  double bytes_there = 0;  // the sum of SampledKey::bytes
+  // These two are empty if no value could be read.
+  std::optional<double> bytes_here, bytes_compressed;
+};
+
+Result<std::vector<PrefixEstimate>> estimate_memory(const Census& census, ValueReader& reader);
+
+}  // namespace cobnut::check

@@ -1,0 +1,118 @@
+#include "main/check/keys/trial_keyspace.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "compression/trainer.h"
+#include "config/shard_count.h"
+#include "keyspace/compression/repacker.h"
+#include "keyspace/maps/map_table.h"
+#include "keyspace/table/segment.h"
+#include "keyspace/values/collection.h"
+#include "main/loop_count.h"
+#include "memory/large.h"
+#include "rdb/codec.h"
+#include "types/hash/hash_repacker.h"
+
+namespace cobnut::check {
+namespace {
+
+LargeAllocator& default_allocator() { return large_allocator(AllocatorKind::kPooled); }
+
+}  // namespace
+
+TrialKeyspace::TrialKeyspace(const Options& options)
+    : options_(options),
+      unpacked_(options),
+      keyspace_(0, kSlots, 1, pages_, default_allocator(), wall_clock_ms()) {
+  unpacked_.hash_max_listpack_entries = unpacked_.zset_max_listpack_entries = 0;
+  unpacked_.set_max_listpack_entries = unpacked_.set_max_intset_entries = 0;
+  keyspace_.set_time(timestamp_now(monotonic_clock_ms()));
+  keyspace_.keep_locations(options.appendonly);
+}
+
+std::optional<size_t> TrialKeyspace::weigh(rdb::Reader& in, uint8_t type, bool is_part) {
+  while (keyspace_.heap().free_step()) continue;  // It frees the previous value.
+  rdb::Loaded loaded(keyspace_);
+  if (!rdb::load(in, type, is_part ? unpacked_ : options_, loaded))
+    return loaded.empty ? std::optional<size_t>(0) : std::nullopt;
+  const Collection* const collection = loaded.value.collection;
+  return collection != nullptr ? collection->bytes() : loaded.value.bytes.size();
+}
+
+// Keys of several databases may have the same name. Then the later one gets another name of about
+// the same length.
+std::optional<std::string> TrialKeyspace::add(const SampledKey& key, const FetchedValue& value) {
+  rdb::Loaded loaded(keyspace_);
+  if (!rdb::load(value.body, value.scale > 1 ? unpacked_ : options_, loaded)) return std::nullopt;
+  std::string name = key.name;
+  while (keyspace_.stored(0, Key(Bytes(name)))) {
+    const std::string number = std::to_string(renamed_++);
+    name.replace(0, number.size(), number);
+  }
+  if (keyspace_.put(0, Key(Bytes(name)), Found(), loaded.value, value.expiry_ms, Event::kNone) !=
+      WriteResult::kOk)
+    return std::nullopt;
+  loaded.stored();
+  compressible_ += loaded.value.type == Type::kString &&
+                   compression::has_fitting_size(loaded.value.bytes.size());
+  return name;
+}
+
+size_t TrialKeyspace::bytes_of(Bytes name) {
+  const Found found = keyspace_.stored(0, Key(name));
+  return found ? keyspace_.memory_of(0, found) - kPlaceBytes : 0;
+}
+
+// A server learns from one hash in eight.
+void TrialKeyspace::share_field_names(double factor) {
+  constexpr double kHashesPerSample = 8;
+  HashRepacker repacker(keyspace_);
+  repacker.repack_all(factor >= kHashesPerSample);
+  repacker.repack_all(false);
+}
+
+// A dictionary fits the values that it was trained on better than others. So if the server would
+// have more values, at most half of these are used for training.
+size_t TrialKeyspace::compress(double factor) {
+  int64_t training_values = options_.compression_sample;
+  if (factor > 1 &&
+      factor * static_cast<double>(compressible_) >= static_cast<double>(training_values))
+    training_values = std::min(training_values, compressible_ / 2 + 1);
+  MapPolicies policies;
+  policies[kNoMap].trainer = std::make_shared<compression::Trainer>(kNoMap);
+  policies[kNoMap].trainer->set_sample_values(static_cast<size_t>(training_values));
+  const size_t before = compression::bytes_of_dictionaries();
+  keyspace_.set_maps(std::make_shared<const MapTable>(std::move(policies)));
+  Repacker(keyspace_).compress_loaded();
+  return beyond(compression::bytes_of_dictionaries(), before);
+}
+
+// It fills one shard with dummy keys. A table's memory for each key repeats with every doubling, so
+// a large shard is halved until it is cheap to fill.
+double measure_tables(const Census& census, std::span<const int64_t> expiry_times) {
+  constexpr int64_t kDummyKeysMax = 1 << 16;
+  constexpr size_t kDatabasesMax = 1024;  // Further ones share tables in the trial.
+  auto parts = static_cast<int64_t>(shard_count(Options(), available_cpus()));
+  while (census.keys() / parts > kDummyKeysMax) parts *= 2;
+  const size_t tables = std::clamp<size_t>(census.databases.size(), 1, kDatabasesMax);
+  PagePool pages;
+  Keyspace shard(0, kSlots, static_cast<int>(tables), pages, default_allocator(), wall_clock_ms());
+  shard.set_time(timestamp_now(monotonic_clock_ms()));
+  size_t made = 0;
+  for (size_t i = 0; i < census.databases.size(); i++) {
+    const DatabaseSize& database = census.databases[i];
+    for (int64_t key = 0; key < (database.keys + parts / 2) / parts; key++, made++) {
+      const bool expires = key < database.expiring / parts && !expiry_times.empty();
+      const std::string name = std::to_string(made);
+      shard.put(static_cast<int>(i % tables), Key(Bytes(name)), Found(), integer_value(0),
+                expires ? expiry_times[made % expiry_times.size()] : kNoExpiry, Event::kNone);
+    }
+  }
+  return static_cast<double>(shard.metadata_bytes()) * static_cast<double>(parts);
+}
+
+}  // namespace cobnut::check

@@ -1,0 +1,141 @@
+"""The check's estimate of memory, against what Cobnut uses after it has loaded the same data."""
+import os
+import random
+import shutil
+import subprocess
+
+from tests.harness import WAIT_SECONDS, Server, within
+from tests.harness.marks import long
+from tests.harness.needs import python_with
+
+from .fixture import REDIS_7
+
+TOLERANCE = 0.15
+
+
+def fill(server, requests):
+    requests = list(requests)
+    with server.connect() as client:
+        for at in range(0, len(requests), 200):
+            errors = [reply for reply in client.call_all(requests[at:at + 200]) if isinstance(reply, str)]
+            assert not errors, errors[0]
+
+
+def rows_of(report):
+    return {row["prefix"]: row for row in report.table("Keys", "memory")}
+
+
+def save(source):
+    source.order("SAVE")
+    return os.path.join(source.folder, "dump.rdb")
+
+
+def expect_import(fixture, dump, estimates, flags=()):
+    """Loads the dump with the default number of threads, as the check assumes. Hashes shrink in the background."""
+    server = Server(fixture.binary, ["--save", "", *flags], name=fixture.next_name(), parent=fixture.folder)
+    shutil.copy(dump, os.path.join(server.folder, "dump.rdb"))
+    fixture.add(server)
+
+    def errors():
+        used = int(server.info("memory")["used_memory"])
+        return {name: round(estimate / used - 1, 3) for name, estimate in estimates.items()}
+
+    assert within(WAIT_SECONDS, lambda: all(abs(error) <= TOLERANCE for error in errors().values())), errors()
+    print(f"errors of the estimates: {errors()}")
+    server.stop()
+
+
+def expect_estimates(fixture, source, reports):
+    """Returns the rows of the first report."""
+    dump = save(source)
+    rows = {name: rows_of(report) for name, report in {**reports, "dump": fixture.check(dump)}.items()}
+    first = next(iter(rows.values()))
+    expect_import(fixture, dump, {name: each["(total)"]["cobnut"] for name, each in rows.items()})
+    maps = [word for prefix in first if prefix.endswith("*") for word in ("--map", prefix, "compression", "yes")]
+    expect_import(fixture, dump, {name: each["(total)"]["compressed"] for name, each in rows.items()}, maps)
+    return first
+
+
+def sample_and_scan(fixture, source, sample):
+    return {"scan": fixture.check(source, "--full-scan", "--rate", 1_000_000),
+            "sample": fixture.check(source, "--sample", sample, "--rate", 1_000_000)}
+
+
+def test_estimate_of_libraries(fixture):
+    """the estimate holds for the data of django-redis, RQ and redis-py, with and without compression"""
+    python = python_with("django", "django_redis", "rq", "redis")
+    for kind in fixture.kinds():
+        source = fixture.source(kind)
+        subprocess.run([python, os.path.join(os.path.dirname(__file__), "fill_by_libraries.py"), str(source.port)],
+                       check=True, timeout=10 * WAIT_SECONDS)
+        rows = expect_estimates(fixture, source, sample_and_scan(fixture, source, 10_000))
+        assert {":1:page.*", ":1:session.*", "rq:job:*", "user:*"} <= set(rows), list(rows)
+        assert rows["user:*"]["keys"] == 12_000 and rows["user:*"]["cobnut"] < 0.7 * rows["user:*"]["source"]
+        assert rows[":1:page.*"]["compressed"] < 0.5 * rows[":1:page.*"]["cobnut"]
+
+
+def test_estimate_of_tiny_keys(fixture):
+    """the estimate holds where tables and TTLs take much of the memory"""
+    source = fixture.source()
+    with source.connect() as client:
+        for db, keys in ((0, 100_000), (5, 50_000)):
+            client.call("SELECT", db)
+            client.call("EVAL", "for i = 1, ARGV[1] do redis.call('set', 'n:' .. i, i, 'ex', 1000 + i) end", 0, keys)
+    rows = expect_estimates(fixture, source, sample_and_scan(fixture, source, 2000))
+    assert abs(rows["n:*"]["keys"] - 150_000) < 1500
+
+
+def huge_keys():
+    chance = random.Random(1)
+    yield "SET", "blob", chance.randbytes(3 << 20)
+    for batch in range(600):
+        members = [f"member:{batch}:{number}" for number in range(100)]
+        yield "RPUSH", "list", *(f"{member} {chance.getrandbits(160):x}" for member in members)
+        yield "SADD", "set", *members
+        yield "HSET", "hash", *(word for member in members for word in (member, chance.getrandbits(100)))
+        yield "ZADD", "zset", *(word for member in members for word in (chance.random(), member))
+        for member in members[:40]:
+            yield "XADD", "stream", "*", "member", member, "text", f"{chance.getrandbits(320):x}"
+
+
+def test_estimate_of_huge_keys(fixture):
+    """a huge key of each type is estimated from some of its elements, and never dumped"""
+    for kind in fixture.kinds():
+        source = fixture.source(kind)
+        fill(source, huge_keys())
+        sent = int(source.info("stats")["total_net_output_bytes"])
+        report = fixture.check(source)
+        assert "cmdstat_dump" not in source.info("commandstats")
+        assert int(source.info("stats")["total_net_output_bytes"]) - sent < 2 << 20
+        rows = expect_estimates(fixture, source, {"scan": report})
+        assert set(rows) == {"blob", "list", "set", "hash", "zset", "stream", "(total)"}
+
+
+def test_estimate_with_refusals(fixture):
+    """without DUMP, MEMORY USAGE or SCAN the check says so, and its fallback still holds"""
+    chance = random.Random(1)
+    source = fixture.source(REDIS_7)
+    fill(source, (("SET", f"text:{i}", chance.randbytes(chance.randrange(1000))) for i in range(3000)))
+    fill(source, (("HSET", f"row:{i}", "name", i, "text", "x" * chance.randrange(60)) for i in range(3000)))
+    fill(source, (("RPUSH", f"list:{i}", *range(chance.randrange(1, 500))) for i in range(300)))
+    estimates = {}
+    for command in ("DUMP", "MEMORY USAGE", "SCAN"):
+        source.order("ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@all", "-" + command.replace(" ", "|"))
+        report = fixture.check(f"redis://reader:pw@{source.address}", "--full-scan", "--rate", 1_000_000)
+        report.expect("Keys", "not checked", f"refuses {command}")
+        total = rows_of(report)["(total)"]
+        assert (total["source"] == "unknown") == (command == "MEMORY USAGE")
+        assert bool(report.findings("Keys", "fine")) == (command != "SCAN")
+        estimates[command] = total["cobnut"]
+    expect_import(fixture, save(source), estimates)
+
+
+@long
+def test_estimate_of_large_values(fixture):
+    """the estimate holds if only a small part of the values fits into the check's memory"""
+    chance = random.Random(1)
+    words = [f"{chance.getrandbits(32):x}" for _ in range(2000)]
+    source = fixture.source()
+    fill(source, (("SET", f"report:{i}", " ".join(chance.choices(words, k=int(2 ** chance.uniform(4, 15)))))
+                  for i in range(5000)))
+    expect_estimates(fixture, source, sample_and_scan(fixture, source, 2000))
