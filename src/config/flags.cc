@@ -33,6 +33,8 @@ constexpr ActionFlag kActions[] = {
     {"-v", Action::kVersion, {}},
     {"--check-config", Action::kCheckConfig,
      "Report errors and options without effect in the configuration, and exit."},
+    {"--try-config", Action::kTryConfig,
+     "Run a configuration file on port 7000, apart from the server that uses it."},
     {"--print-sql", Action::kPrintSql,
      "Print the SQL that the databases of the maps need, and exit."},
     {"--try-failover", Action::kTryCluster,
@@ -413,7 +415,7 @@ Result<CommandLine> parse_command_line(std::span<const char* const> argv, Rename
   if (line.action == Action::kDumpLog && line.path.empty())
     return Error{"--dump-log: needs an AOF file"};
   if (line.action != Action::kRun && line.action != Action::kCheckConfig &&
-      line.action != Action::kPrintSql)
+      line.action != Action::kPrintSql && line.action != Action::kTryConfig)
     return line;
   if (std::ranges::count(sorted.flags, "check-redis", &Flag::name) > 0)
     return parse_check(std::move(sorted));

@@ -84,6 +84,7 @@ struct CommandLine {
     kVersion,               // --version, -v
     kCheckConfig,           // --check-config: it is good, or parse_command_line had failed
     kPrintSql,              // --print-sql: what the databases of the maps lack
+    kTryConfig,             // --try-config FILE
     kTryCluster,            // --try-cluster N, --try-failover
     kCheckLog,              // --check-log DIR
     kDumpLog,               // --dump-log FILE

@@ -14,6 +14,7 @@
 #include "config/reference.h"
 #include "main/archive_commands.h"
 #include "main/check/check_redis.h"
+#include "main/config_trial.h"
 #include "main/cpu_lists.h"
 #include "main/into/restore_into.h"
 #include "main/login_warnings.h"
@@ -110,6 +111,10 @@ int run(std::span<const char* const> arguments) {
       return check_configuration(*line);
     case CommandLine::Action::kPrintSql:
       return print_sql(*line);
+    case CommandLine::Action::kTryConfig:
+      return try_config(*line, [&](const CommandLine& trial) {
+        return run_server(trial, commands(), std::move(*users));
+      });
     case CommandLine::Action::kTryCluster:
       return line->trial.is_group() ? try_failover(line->trial) : try_cluster(line->trial);
     case CommandLine::Action::kCheckRedis:
@@ -143,6 +148,7 @@ int run(std::span<const char* const> arguments) {
     case CommandLine::Action::kRun:
       break;
   }
+  disown_file_of_other_server(*line);
   return run_server(*line, commands(), std::move(*users));
 }
 

@@ -41,15 +41,15 @@ std::string end_text(const TrialNode& node, int status) {
 
 void complain(const std::string& text) { fprintf(stderr, "cobnut: %s\n", text.c_str()); }
 
-Result<fs::path> temporary_directory() {
+}  // namespace
+
+Result<fs::path> make_trial_directory() {
   std::error_code error;
   std::string path = fs::temp_directory_path(error) / "cobnut-trial-XXXXXX";
   if (!error && mkdtemp(path.data()) != nullptr) return fs::path(path);
   return Error{"cannot make a temporary directory: " + (error ? error.message() : strerror(errno)) +
                "; --dir names another one"};
 }
-
-}  // namespace
 
 Trial::Trial(const ClusterTrial& asked, std::string noun)
     : asked_(asked), noun_(std::move(noun)), signals_(block_signals()) {}
@@ -104,7 +104,7 @@ Status Trial::check_all_ports() const {
 }
 
 Status Trial::open_directory() {
-  Result<fs::path> directory = asked_.dir.empty() ? temporary_directory() : fs::path(asked_.dir);
+  Result<fs::path> directory = asked_.dir.empty() ? make_trial_directory() : fs::path(asked_.dir);
   RETURN_IF_ERROR(directory);
   directory_ = *directory;
   for (int64_t i = 0; i < asked_.nodes(); i++)

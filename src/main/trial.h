@@ -65,4 +65,7 @@ class Trial {
   bool is_new_ = false;  // This run makes the nodes' directories, and the nodes do not serve yet.
 };
 
+// Makes a temporary directory, which the caller removes.
+Result<std::filesystem::path> make_trial_directory();
+
 }  // namespace cobnut

@@ -572,6 +572,9 @@ const Metric kMetricTable[] = {
      "vectors that queries scan, because they are not in their graph yet"},
     {"Search", "search_backfills", kGauge, of_indexes<&SearchIndexStats::backfilling>,
      "indexes that still read the existing keys"},
+    {"Search", "search_missing_indexes", kGauge,
+     [](const Stats& f) -> Value { return uint64_t{f.missing_indexes.size()}; },
+     "indexes of Redis or Valkey that were not imported, and that nobody has created here"},
 };
 
 }  // namespace

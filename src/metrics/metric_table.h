@@ -170,6 +170,7 @@ struct ServerStats {
 
   // search indexes, by name
   std::vector<SearchIndexStats> indexes;
+  std::vector<std::string> missing_indexes;  // MissingIndexes::descriptions()
   // databases, by number
   struct Database {
     uint64_t keys = 0, expiring = 0, with_expiring_fields = 0;

@@ -45,6 +45,7 @@ class FileParser {
       const size_t at = offset();
       const uint8_t code = in_.byte();
       if (code == static_cast<uint8_t>(Opcode::kEnd) && !in_.failed()) return end();
+      if (code < kTypesEnd && !read_key_ && !in_.failed()) return info_;
       const Status read = code < kTypesEnd ? key(code) : other(code);
       RETURN_IF_ERROR(read);
       if (in_.failed()) return Error{"it is damaged or truncated at byte " + std::to_string(at)};
@@ -177,6 +178,12 @@ class FileParser {
     return Ok{};
   }
 
+  Status foreign_indexes() {
+    const auto release = [this] { file_.forget(file_.all().data() + offset()); };
+    read_foreign_indexes(in_, release, info_.foreign_indexes);
+    return Ok{};
+  }
+
   // A slot migration to the server that wrote the file: its name, and its ranges.
   Status slot_import() {
     in_.text(&name_);
@@ -220,7 +227,7 @@ class FileParser {
         info_.libraries.emplace_back(in_.text(&name_));
         return Ok{};
       case Opcode::kModuleData:
-        return skip_module_data();
+        return has_foreign_indexes(in_) ? foreign_indexes() : skip_module_data();
       case Opcode::kHashTemplate:
         templates_.read(in_);
         return Ok{};
@@ -272,5 +279,7 @@ Result<FileInfo> read_file(FileInput& file, const ReadKey& key,
                            const std::function<void(const FileInfo&)>& progress, Follows follows) {
   return FileParser(file, key, progress, follows).run();
 }
+
+Result<FileInfo> read_head(FileInput& file) { return read_file(file, {}, {}, Follows::kOtherData); }
 
 }  // namespace cobnut::rdb

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "keyspace/keyspace.h"
+#include "rdb/foreign_indexes.h"
 #include "rdb/origin.h"
 #include "rdb/reader.h"
 
@@ -47,6 +48,7 @@ struct FileInfo {
   std::vector<std::string> libraries;  // the code of each function library
   std::map<std::string, std::string, std::less<>> side_fields;  // by what follows kSideAuxPrefix
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
+  std::vector<ForeignIndex> foreign_indexes;
   bool is_of_valkey = false;
   Origin origin;
 };
@@ -62,5 +64,8 @@ enum class Follows : uint8_t {
 Result<FileInfo> read_file(FileInput& file, const ReadKey& key,
                            const std::function<void(const FileInfo&)>& progress = {},
                            Follows follows = Follows::kNothing);
+
+// Returns what the file says before its first key.
+Result<FileInfo> read_head(FileInput& file);
 
 }  // namespace cobnut::rdb

@@ -56,8 +56,8 @@ std::vector<std::string> Coordinator::tag_values(const IndexPointer& index,
 // The state comes first. If it says that the backfill has ended, the counts have all its keys.
 Coordinator::Report Coordinator::report(const IndexPointer& index) {
   search::IndexState state = index->state();
-  task_.depend_on(index->is_rebuilding() ? index : nullptr);
-  const std::optional<uint64_t> documents = count_while_rebuilding(task_, *index);
+  task_.depend_on(index->is_incomplete() ? index : nullptr);
+  const std::optional<uint64_t> documents = count_during_backfill(task_, *index);
   task_.depend_on(nullptr);
   catch_up(task_, *index);
   search::IndexStats stats = index->index.stats();
@@ -75,15 +75,16 @@ void Coordinator::remove_documents(const search::Definition& definition) {
   Server& server = task_.server;
   const auto extractor = task_.check(search::Extractor::make(definition));
   const IndexPointer index = index_for(task_.indexes, definition.name);
-  const bool lacks_keys = index != nullptr && index->start == LiveIndex::Start::kSkipKeys;
+  const bool lacks_keys = index != nullptr && index->lacks_keys();
   if (lacks_keys) catch_up(task_, *index);
   const auto is_document = [&](const search::StoredKey& key) {
     if (server.cluster.shows_slots() &&
         server.cluster.slots.state(slot_of(key.key.position)) == SlotState::kElsewhere)
       return false;
     const search::Document document = extractor->extract(key);
-    return document.kind == search::Document::Kind::kIndexed &&
-           (!lacks_keys || index->index.contains(document.id));
+    if (document.kind != search::Document::Kind::kIndexed) return false;
+    return !lacks_keys || index->index.contains(document.id) ||
+           (index->lacks_fields() && index->backfilled(key).kind == document.kind);
   };
   task_.depend_on(index);
   task_.for_each_key(covered_keys(definition), [&](const ScannedKey& at) {

@@ -15,7 +15,7 @@ ShardCounts::Count count_documents_of_shard(SearchTask& task, const LiveIndex& i
   plan.needs_value = [](const Entry&) { return false; };
   task.for_each_key(std::move(plan), [&](const ScannedKey& at) {
     if (at.entry.is_cold() ||
-        index.extractor.extract(stored_key(at)).kind == search::Document::Kind::kIndexed)
+        index.backfilled(stored_key(at)).kind == search::Document::Kind::kIndexed)
       count.documents++;
     return KeyScan::Next::kKey;
   });
@@ -41,10 +41,10 @@ void ShardCounts::clear() {
   by_shard_.shrink_to_fit();
 }
 
-std::optional<uint64_t> count_while_rebuilding(SearchTask& task, LiveIndex& index) {
+std::optional<uint64_t> count_during_backfill(SearchTask& task, LiveIndex& index) {
   uint64_t documents = 0;
   for (size_t shard = 0; shard < task.server.shards.size(); shard++) {
-    if (!index.is_rebuilding()) return std::nullopt;
+    if (!index.is_incomplete()) return std::nullopt;
     std::optional<ShardCounts::Count> count = index.shard_counts.find(shard);
     if (!count || index.has_changed_after(count->batch, shard)) {
       count = count_documents_of_shard(task, index, shard);

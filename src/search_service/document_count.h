@@ -1,5 +1,5 @@
-// Counts the documents of an index in the keys themselves. FT.INFO needs that while the index is
-// rebuilt (X9).
+// Counts the documents of an index in the keys themselves. FT.INFO needs that during a
+// backfill (X9).
 //
 // A count walks over all keys in slices, and checks the fields of the covered ones. It builds no
 // segment, so it is faster than the backfill and also works at maxmemory. Each shard's result is
@@ -34,7 +34,7 @@ class ShardCounts {
 };
 
 // Returns the number of documents that the index will have. It reads no cold value, so each covered
-// key in the tier counts. Returns nothing if the rebuild has ended, or if the task has failed.
-std::optional<uint64_t> count_while_rebuilding(SearchTask& task, LiveIndex& index);
+// key in the tier counts. Returns nothing if the backfill has ended, or if the task has failed.
+std::optional<uint64_t> count_during_backfill(SearchTask& task, LiveIndex& index);
 
 }  // namespace cobnut::search_service

@@ -132,6 +132,9 @@ Status IndexCatalog::put(const std::string& name, CatalogEntry entry) {
     erase(std::string(oldest->first));
   }
   if (!write(name, text)) return Error{"ERR there are too many indexes and slot migrations"};
+  const auto old = entries_.find(name);
+  if (!entry.is_tombstone() && (old == entries_.end() || old->second.is_tombstone()))
+    missing().note_created(name);
   note_entry(name, std::move(entry));
   return Ok{};
 }

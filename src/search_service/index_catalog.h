@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "search/schema/definition.h"
+#include "server_state/missing_indexes.h"
 #include "server_state/server.h"
 
 namespace cobnut::search_service {
@@ -74,6 +75,7 @@ class IndexCatalog {
   void drop(const std::string& name);
   // Takes the entry of another node, if that is the newer one. It keeps the synonyms of both.
   Status merge(const std::string& name, CatalogEntry entry);
+  MissingIndexes missing() { return MissingIndexes(server_.replica_set_records, effects_); }
 
  private:
   void erase(const std::string& name);

@@ -142,6 +142,7 @@ void Indexes::note_flush(Flusher flusher, Effects* effects) {
     const bool goes = flusher == Flusher::kClient || entry.version == CatalogEntry::kFromRedis;
     if (goes && !entry.is_tombstone()) catalog_.drop(name);
   }
+  catalog_.missing().remove_all();
   follow();
 }
 
@@ -228,15 +229,17 @@ Result<IndexSet::Named> Indexes::begin(search::Definition definition, const Inde
                                        search::tables_for(named.previous->definition(), tables_))
     named.previous = nullptr;  // It has read its columns as other types.
   const auto is_empty = [](const Shard* shard) { return shard->keyspace.size(0) == 0; };
-  const bool is_new = cause == Cause::kCommand && before.index == nullptr;
-  auto start = is_new ? LiveIndex::Start::kBackfill : LiveIndex::Start::kRebuild;
+  auto start = LiveIndex::Start::kBackfill;
   if (cause == Cause::kCommand && std::ranges::all_of(server_.shards, is_empty)) {
     start = LiveIndex::Start::kNoKeys;
   } else if (cause == Cause::kCommand && definition.skip_initial_scan && !is_altered) {
     start = LiveIndex::Start::kSkipKeys;
   }
+  std::unique_ptr<EarlierDocuments> earlier;
+  if (cause == Cause::kAlterWithoutScan && is_altered)
+    earlier = std::make_unique<EarlierDocuments>(*before.index, named.previous);
   named.index = std::make_shared<LiveIndex>(server_, backpressure_, std::move(definition),
-                                            std::move(*extractor), start);
+                                            std::move(*extractor), start, std::move(earlier));
   return named;
 }
 
@@ -311,7 +314,8 @@ std::string Indexes::warning_for(Bytes map_name) const {
 std::optional<std::vector<Position>> Indexes::candidates(const Equality& equality) const {
   for (const auto now = index_set(); const auto& [name, named] : now->by_name) {
     const LiveIndex& index = *named.index;
-    const bool has_all = !index.is_backfilling() && index.definition().covers(equality.key_prefix);
+    const bool has_all = !index.is_backfilling() && !index.lacks_fields() &&
+                         index.definition().covers(equality.key_prefix);
     if (!has_all || index.queue.bytes() > ChangeQueue::kChunkBytes) continue;
     if (const auto field =
             search::field_for_equality(index.definition(), equality.field, equality.value))
@@ -327,6 +331,18 @@ void Indexes::start() {
     has_started_ = true;
     follow();
   }).wait();
+  warn_of_missing_indexes();
+}
+
+// They come with a load, a full sync or a command of the master.
+void Indexes::warn_of_missing_indexes() {
+  const uint64_t changes = server_.replica_set_records.changes();
+  if (std::exchange(record_changes_seen_, changes) == changes) return;
+  std::vector<std::string> missing = MissingIndexes(server_.replica_set_records).descriptions();
+  std::ranges::sort(missing);
+  if (!std::ranges::includes(missing_warned_of_, missing))
+    log::warning("search", "%s", missing_indexes_warning(missing).c_str());
+  missing_warned_of_ = std::move(missing);
 }
 
 // A queue counts under maxmemory, so a long one would evict the keys of a small server.
@@ -360,6 +376,7 @@ void Indexes::follow_stores(const IndexSet& now) {
 
 void Indexes::tick() {
   cursors.tick(monotonic_clock_ms());
+  warn_of_missing_indexes();
   const std::shared_ptr<const IndexSet> now = index_set();
   if (now->by_name.empty()) return;
   {

@@ -55,6 +55,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   // As follow(), for a caller that changes no key before it unlocks the shards. So a new index gets
   // all later writes, and may do without a backfill.
   void follow_command() { reconcile(Cause::kCommand); }
+  void follow_alter_without_scan() { reconcile(Cause::kAlterWithoutScan); }
   void follow_options();  // REQUIRES: the thread may read them
 
   // -- SearchIndexes
@@ -72,7 +73,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   }
 
  private:
-  enum class Cause : uint8_t { kCommand, kRecords };
+  enum class Cause : uint8_t { kCommand, kAlterWithoutScan, kRecords };
   struct Replacement {
     std::string name;
     IndexSet::Named before, after;  // either may be empty
@@ -87,6 +88,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   Result<IndexSet::Named> begin(search::Definition definition, const IndexSet::Named& before,
                                 Cause cause);
   void note_warnings(const IndexSet::Named& before, IndexSet::Named& after) const;
+  void warn_of_missing_indexes();
   void follow_stores(const IndexSet& now);
   void put_in_force(std::span<const Replacement> replacements, uint64_t digest);
   void end(LiveIndex& index, const IndexPointer& successor);
@@ -104,7 +106,10 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   mutable Mutex mutex_;
   IndexSet current_ GUARDED_BY(mutex_);
   mutable std::shared_ptr<const IndexSet> copy_ GUARDED_BY(mutex_);  // a copy of current_, or null
-  std::future<void> retiring_, retyping_;  // only the main thread uses them
+  // Only the main thread uses these.
+  std::future<void> retiring_, retyping_;
+  uint64_t record_changes_seen_ = 0;
+  std::vector<std::string> missing_warned_of_;
 
  public:
   Cursors cursors{server_.query_budget};

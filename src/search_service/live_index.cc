@@ -33,6 +33,14 @@ void keep_last_changes(ChangedKeys& covered) {
   std::ranges::sort(covered, {}, &ChangedKey::last);
 }
 
+std::vector<search::KeyId> rewritten_keys(const ChangeQueue::Documents& batch) {
+  std::vector<search::KeyId> ids;
+  for (const Document& document : batch) {
+    if (document.kind != Document::Kind::kRenewed) ids.push_back(document.id);
+  }
+  return ids;
+}
+
 }  // namespace
 
 ChangedKey::ChangedKey(const Effects::Change& change)
@@ -41,14 +49,15 @@ ChangedKey::ChangedKey(const Effects::Change& change)
                   change.event == Event::kUnbless) {}
 
 LiveIndex::LiveIndex(Server& server, Backpressure& backpressure, search::Definition definition,
-                     search::Extractor its_extractor, Start its_start)
+                     search::Extractor its_extractor, Start start,
+                     std::unique_ptr<EarlierDocuments> earlier)
     : server_(server),
       definition_(std::make_shared<const search::Definition>(std::move(definition))),
+      earlier_(std::move(earlier)),
+      lacks_keys_(start == Start::kSkipKeys || (earlier_ != nullptr && earlier_->lack_keys())),
       extractor(std::move(its_extractor)),
-      start(its_start),
       queue(index, server.budget, backpressure),
-      backfilled_shards_(
-          start == Start::kBackfill || start == Start::kRebuild ? 0 : server.shards.size()) {}
+      backfilled_shards_(start == Start::kBackfill ? 0 : server.shards.size()) {}
 
 void LiveIndex::end(IndexPointer successor) {
   successor_ = std::move(successor);
@@ -73,7 +82,7 @@ Result<Document> LiveIndex::document_of(const ChangedKey& changed) const {
   if (entry == nullptr || !search::has_type({key, *entry, keyspace.now_ms()}, definition_->on))
     return Document{.id = search::id_of(key)};
   if (entry->is_cold() && changed.keeps_value &&
-      (start != Start::kSkipKeys || index.contains(search::id_of(key)))) {
+      (!lacks_keys_ || index.contains(search::id_of(key)))) {
     return Document{.id = search::id_of(key),
                     .kind = Document::Kind::kRenewed,
                     .expiry_ms = entry->has_expiry() ? entry->expiry_ms() : Document::kNoExpiry};
@@ -109,14 +118,18 @@ void LiveIndex::on_changes(ChangedKeys changes) {
     if (Result<Document> document = document_of(changed); document.ok()) {
       note_failure(key.bytes, batch.emplace_back(std::move(*document)));
     } else {
-      is_rebuilt_.store(true);
+      keeps_earlier_.store(false);
       has_missed_write_.store(true);
       // Queries that are under way still find the old document, and test its row again (X4).
       batch.push_back({.id = search::id_of(key), .kind = Document::Kind::kRenewed});
     }
     evicted += changed.last->event == Event::kEvicted;
   }
+  const std::vector<search::KeyId> rewritten = keeps_earlier_.load() && is_backfilling()
+                                                   ? rewritten_keys(batch)
+                                                   : std::vector<search::KeyId>();
   const uint64_t number = queue.append(std::move(batch), evicted);
+  for (const search::KeyId id : rewritten) earlier_->note_write(*this, id, number);
   for (const ChangedKey& changed : changes) {
     const size_t shard = server_.shards.index_of(changed.last->key.position);
     std::atomic<uint64_t>& last = last_batches_[shard % kShardStripes];
@@ -168,6 +181,15 @@ KeyScan::Plan covered_keys(const search::Definition& definition) {
       .chooses = [&definition](int, Bytes key, const Entry&) { return definition.covers(key); }};
 }
 
+// Whether a write has given the key's document all fields since FT.ALTER SKIPINITIALSCAN.
+bool LiveIndex::is_rewritten(const Key& key) const {
+  return keeps_earlier_.load() && earlier_->is_rewritten(*this, search::id_of(key));
+}
+
+Document LiveIndex::backfilled(const search::StoredKey& key) const {
+  return keeps_earlier_.load() ? earlier_->extract(key) : extractor.extract(key);
+}
+
 // is_backfilling() stays true throughout, by the order of the stores.
 void LiveIndex::prepare_slice() {
   if (has_missed_write_.load()) {
@@ -189,7 +211,8 @@ void LiveIndex::backfill_slice() {
   ChangeQueue::Documents batch;
   size_t bytes = 0;
   const Status read = scan_->run_slice([&](const ScannedKey& at) {
-    batch.push_back(extractor.extract(stored_key(at)));
+    if (is_rewritten(at.key)) return KeyScan::Next::kKey;
+    batch.push_back(backfilled(stored_key(at)));
     note_failure(at.key.bytes, batch.back());
     bytes += batch.back().bytes();
     return bytes < ChangeQueue::kChunkBytes / 4 ? KeyScan::Next::kKey : KeyScan::Next::kSlice;
@@ -206,6 +229,7 @@ void LiveIndex::backfill_slice() {
 void LiveIndex::refine_slice() {
   const Status read = scan_->run_slice([this](const ScannedKey& at) {
     index.refine(extractor.extract(stored_key(at)));
+    if (earlier_ != nullptr) index.refine(earlier_->old_fields.extract(stored_key(at)));
     return KeyScan::Next::kKey;
   });
   if (!read.ok()) return stall(read.error());

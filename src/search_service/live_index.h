@@ -16,6 +16,7 @@
 #include "search/info.h"
 #include "search_service/change_queue.h"
 #include "search_service/document_count.h"
+#include "search_service/earlier_documents.h"
 
 namespace cobnut::search_service {
 
@@ -33,16 +34,16 @@ inline search::StoredKey stored_key(const ScannedKey& at) { return {at.key, at.e
 
 class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
  public:
-  enum class Start : uint8_t {
-    kBackfill,  // FT.CREATE has just defined it
-    kRebuild,   // it needs a backfill too, but clients may know it from before
-    kNoKeys,
-    kSkipKeys,
-  };
+  enum class Start : uint8_t { kBackfill, kNoKeys, kSkipKeys };
+  // `earlier` is nullptr, except after FT.ALTER SKIPINITIALSCAN.
   LiveIndex(Server& server, Backpressure& backpressure, search::Definition definition,
-            search::Extractor its_extractor, Start its_start);
+            search::Extractor its_extractor, Start start,
+            std::unique_ptr<EarlierDocuments> earlier = nullptr);
 
   const search::Definition& definition() const { return *definition_; }
+  // SKIPINITIALSCAN has left out keys that the index covers, or fields of its documents.
+  bool lacks_keys() const { return lacks_keys_; }
+  bool lacks_fields() const { return earlier_ != nullptr; }
 
   // -- REQUIRES: the shards of these changes are held
   void on_changes(ChangedKeys changes);  // REQUIRES: the index covers them
@@ -58,11 +59,12 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   bool is_backfilling() const {
     return has_missed_write_.load() || backfilled_shards_.load() < server_.shards.size();
   }
-  // Whether it may lack documents that clients have seen in it before (X9).
-  bool is_rebuilding() const {
-    return is_rebuilt_.load() &&
-           (is_backfilling() || queue.published() < last_backfill_batch_.load());
+  // Whether the index may still lack documents of its backfill (X9).
+  bool is_incomplete() const {
+    return is_backfilling() || queue.published() < last_backfill_batch_.load();
   }
+  // What the backfill makes of a key. REQUIRES: its shard is held or shared.
+  search::Document backfilled(const search::StoredKey& key) const;
   // Its walk also runs when a vector field needs floats. No query waits for that.
   bool has_keys_to_read() const {
     return is_backfilling() || is_refining_.load() || index.lacks_floats();
@@ -101,6 +103,7 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
 
   Result<search::Document> document_of(const ChangedKey& changed) const;
   void note_failure(Bytes key, const search::Document& document);
+  bool is_rewritten(const Key& key) const;
   void prepare_slice();
   void backfill_slice();  // REQUIRES: it is held, and its changes are recorded
   void refine_slice();
@@ -108,10 +111,11 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
 
   Server& server_;
   const std::shared_ptr<const search::Definition> definition_;
+  const std::unique_ptr<EarlierDocuments> earlier_;
+  const bool lacks_keys_;
 
  public:
   const search::Extractor extractor;
-  const Start start;
   search::Index index{definition_};
   ChangeQueue queue;
   ShardCounts shard_counts;
@@ -126,10 +130,10 @@ class LiveIndex : public std::enable_shared_from_this<LiveIndex> {
   std::optional<KeyScan> scan_;
   std::atomic<size_t> backfilled_shards_;
   std::atomic<uint64_t> last_backfill_batch_{0};
-  std::atomic<bool> is_rebuilt_{start == Start::kRebuild};
-  std::atomic<bool> has_missed_write_{false};  // so the backfill has to begin again
-  std::atomic<bool> is_refining_{false};       // a walk for floats is under way
-  std::atomic<int64_t> retry_at_ms_{0};        // monotonic
+  std::atomic<bool> keeps_earlier_{earlier_ != nullptr};  // until the backfill has to begin again
+  std::atomic<bool> has_missed_write_{false};             // so the backfill has to begin again
+  std::atomic<bool> is_refining_{false};                  // a walk for floats is under way
+  std::atomic<int64_t> retry_at_ms_{0};                   // monotonic
 
   std::array<std::atomic<uint64_t>, 4> uses_{};  // by dialect
   std::atomic<int64_t> indexing_us_{0};

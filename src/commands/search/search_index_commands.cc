@@ -49,13 +49,26 @@ void warn_of_covered_stores(const Server& server, const search::Definition& defi
   }
 }
 
+Result<search::Definition> read_definition(const SearchTask& task, Args args) {
+  if (task.client.db != 0) return Error{"Cannot create index on db != 0"};
+  Result<search::Definition> definition = search::parse_create(args.argv().subspan(1));
+  RETURN_IF_ERROR(definition);
+  RETURN_IF_ERROR(search::Extractor::make(*definition));
+  return definition;
+}
+
+// The master has this index, and this server cannot have it.
+void note_missing_index(SearchTask& task, Bytes name) {
+  const rdb::ForeignIndex index{std::string(name.substr(0, rdb::ForeignIndex::kNameBytesMax))};
+  task.edit_catalog([&](IndexCatalog& catalog) { catalog.missing().add({&index, 1}); });
+}
+
 template <Conflict kConflict>
 void create_index(SearchTask& task, Args args, Reply& reply) {
-  if (task.client.db != 0) return task.fail("Cannot create index on db != 0");
-  const auto definition = task.check(search::parse_create(args.argv().subspan(1)));
-  if (!definition || !task.check(search::Extractor::make(*definition)) ||
-      !task.require(*definition, acl::kReads))
-    return;
+  Result<search::Definition> read = read_definition(task, args);
+  if (!read.ok() && task.client.replays) note_missing_index(task, args[1]);
+  const auto definition = task.check(std::move(read));
+  if (!definition || !task.require(*definition, acl::kReads)) return;
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     if (catalog.find(definition->name) == nullptr)
       return task.put_entry(catalog, {.argv = search::canonical_argv(*definition)});
@@ -71,12 +84,15 @@ void alter_index(SearchTask& task, Args args, Reply& reply) {
     if (entry == nullptr) return fail_without_index(task, args[1], err::kNoIndex);
     const auto before = task.check(entry->definition());
     if (!before || !task.require(*before, acl::kReads)) return;
-    if (kConflict == Conflict::kIsFine && before->find(args[4]) != nullptr) return;
+    const bool skips_scan = equal_ignore_case(args[2], "skipinitialscan");
+    const size_t first_field = std::min<size_t>(skips_scan ? 5 : 4, args.size() - 1);
+    if (kConflict == Conflict::kIsFine && before->find(args[first_field]) != nullptr) return;
     const auto after = task.check(search::parse_alter(*before, args.argv().subspan(2)));
     if (!after || !task.check(search::Extractor::make(*after))) return;
     CatalogEntry changed = *entry;
     changed.argv = search::canonical_argv(*after);
     task.put_entry(catalog, std::move(changed));
+    if (skips_scan) task.indexes.follow_alter_without_scan();
   });
 }
 
@@ -90,16 +106,25 @@ void remove_documents(SearchTask& task, Bytes name) {
     coordinator->remove_documents(*definition);
 }
 
+// A missing index may cover any key.
+void dismiss_missing_index(SearchTask& task, IndexCatalog& catalog, Bytes name) {
+  if (task.require({.prefixes = {""}}, acl::kReads)) catalog.missing().remove(name);
+}
+
 // The documents go first. So a drop that fails half way can be repeated.
 template <Conflict kConflict, DropDocuments kUsual>
 void drop_index(SearchTask& task, Args args, Reply& reply) {
   const int64_t began_ms = task.now_ms();
-  if (task.check(read_drop_option(args.argv(), kUsual)) == DropDocuments::kYes)
-    remove_documents(task, args[1]);
+  const bool drops_documents =
+      task.check(read_drop_option(args.argv(), kUsual)) == DropDocuments::kYes;
+  if (drops_documents) remove_documents(task, args[1]);
   if (!task.ok()) return;
   bool is_dropped = false;
   change_catalog(task, reply, [&](IndexCatalog& catalog) {
     const CatalogEntry* const entry = catalog.find(args[1]);
+    // Nobody knows the documents of a missing index, but a master sends their deletions.
+    if (catalog.missing().contains(args[1]) && (!drops_documents || task.client.replays))
+      return dismiss_missing_index(task, catalog, args[1]);
     if (entry == nullptr && kConflict == Conflict::kFails)
       fail_without_index(task, args[1], err::kNoIndexToDrop);
     is_dropped = entry != nullptr && require_index(task, *entry);
@@ -244,7 +269,8 @@ constexpr CommandSpec kSearchIndexRows[] = {
      .arity = -5,
      .flags = kChangesIndex | kDenyOom,
      .summary = "Adds fields to an index.",
-     .syntax = "index:string SCHEMA ADD field{identifier [AS name] type [option...]}..."},
+     .syntax = "index:string [SKIPINITIALSCAN] SCHEMA ADD "
+               "field{identifier [AS name] type [option...]}..."},
     {.name = "ft.create",
      .run = as_task<create_index<Conflict::kFails>>,
      .arity = -3,

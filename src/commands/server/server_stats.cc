@@ -28,6 +28,7 @@
 #include "server_state/cluster_secret.h"
 #include "server_state/failover_group.h"
 #include "server_state/hot_keys/tracker.h"
+#include "server_state/missing_indexes.h"
 #include "server_state/slot_migrations.h"
 #include "settings/requests.h"
 #include "shard/shard_sum.h"
@@ -394,6 +395,11 @@ void gather_activity(const Server& server, ServerStats& stats) {
   stats.keys_waited_for_or_gone = sum.keys_waited_for_or_gone;
 }
 
+void gather_search(Server& server, ServerStats& stats) {
+  stats.indexes = server.search->stats();
+  stats.missing_indexes = MissingIndexes(server.replica_set_records).descriptions();
+}
+
 void gather_databases(const Server& server, ServerStats& stats) {
   stats.databases.resize(static_cast<size_t>(server.shards[0]->keyspace.databases()));
   size_t db = 0;
@@ -500,7 +506,7 @@ ServerStats gather_server_stats(Server& server, InfoSections sections) {
   if (shown(in::kMemory | in::kPersistence | in::kTier)) gather_sizes(server, stats);
   if (shown(in::kKeyspace)) gather_databases(server, stats);
   if (shown(in::kMaps)) gather_maps(server.maps, stats);
-  if (shown(in::kSearch)) stats.indexes = server.search->stats();
+  if (shown(in::kSearch)) gather_search(server, stats);
   if (shown(in::kMemory)) stats.compression = server.compression.stats();
   if (shown(in::kMemory)) gather_memory(server, stats);
   if (shown(in::kMemory)) gather_query_memory(server, stats);

@@ -49,8 +49,17 @@ MaybeCause risk_in_settings(const Symptoms& now) {
   return Cause{"This replica has other maps than its master.", kAdvice};
 }
 
+Cause cause_of_missing_indexes(const std::vector<std::string>& missing) {
+  return {count_in_words(missing.size(), "search index of the old server is",
+                         "search indexes of the old server are") +
+              (missing.size() == 1 ? " missing: " : " missing, such as ") + missing[0] + ".",
+          "Searches fail until it is created. cobnut --check-redis URL --print-indexes prints the "
+          "commands. FT.DROPINDEX dismisses an index that you do not need."};
+}
+
 MaybeCause risk_in_indexes(const Symptoms& now) {
   const ServerStats& stats = now.stats;
+  if (!stats.missing_indexes.empty()) return cause_of_missing_indexes(stats.missing_indexes);
   if (stats.maxmemory == 0 || stats.keyspace_bytes <= stats.maxmemory) return std::nullopt;
   const auto index = std::ranges::find_if(stats.indexes, &SearchIndexStats::backfilling);
   if (index == stats.indexes.end()) return std::nullopt;

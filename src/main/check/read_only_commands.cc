@@ -17,7 +17,8 @@ constexpr Bytes kKeyCommands[] = {"select", "dbsize", "scan",         "randomkey
                                   "pttl",   "dump",   "memory|usage", "object|encoding", "strlen",
                                   "hlen",   "llen",   "scard",        "zcard",           "xlen"};
 
-constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump"};
+constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump", "ft.aliaslist",
+                                     "ft.config|get"};
 
 }  // namespace
 

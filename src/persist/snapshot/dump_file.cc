@@ -21,6 +21,7 @@
 #include "rdb/member_range.h"
 #include "rdb/sliced_record.h"
 #include "server_state/feature_table.h"
+#include "server_state/missing_indexes.h"
 
 namespace cobnut {
 namespace {
@@ -264,6 +265,7 @@ Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const Dum
   for (const std::unique_ptr<SideData>& kind : server.side_data) {
     RETURN_IF_ERROR(kind->load(*info, how.replaces));
   }
+  MissingIndexes(server.replica_set_records).add(info->foreign_indexes);
   return info;
 }
 

@@ -228,12 +228,11 @@ Result<Definition> parse_create(std::span<const Bytes> args) {
 Result<Definition> parse_alter(const Definition& definition, std::span<const Bytes> args) {
   ArgReader reader(args);
   check_size(reader, args);
-  // The new index is built from the keys, so it would be empty without a scan.
-  if (reader.accept("SKIPINITIALSCAN")) reader.fail(not_supported("FT.ALTER SKIPINITIALSCAN"));
+  const bool skips_scan = reader.accept("SKIPINITIALSCAN");
   if (!reader.accept("SCHEMA")) reader.fail("ALTER must be followed by SCHEMA");
   if (!reader.accept("ADD")) reader.fail("Unknown action passed to ALTER SCHEMA");
   Definition altered = definition;
-  altered.skip_initial_scan = false;
+  altered.skip_initial_scan &= skips_scan;  // A scan brings in the keys that were skipped.
   return with_fields(reader, std::move(altered));
 }
 
