@@ -20,7 +20,8 @@ constexpr Bytes kKeyCommands[] = {
     "xlen",           "getrange",        "lrange", "hscan",     "sscan", "zscan", "xrange",
     "client|no-touch"};
 
-constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump"};
+constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump", "ft.aliaslist",
+                                     "ft.config|get"};
 
 }  // namespace
 
