@@ -62,8 +62,9 @@ std::string read_keys(const std::string& bytes) {
     return true;
   };
   TestFile file(bytes);
-  const auto info = read_file(file, key);
-  return info.ok() ? text : "error: " + info.error();
+  auto info = read_file(file, key);
+  if (!info.ok()) return "error: " + info.error();
+  return info->unsupported.keys() == 0 ? text : text + info->unsupported.describe("Skipped");
 }
 
 TEST_CASE("file: what is written is read again") {
@@ -236,18 +237,28 @@ TEST_CASE("file: hashes with the templates of Redis 8.10 become plain hashes") {
   CHECK(read("\xf2\x07\x00"s).starts_with("error: it is damaged"));
 }
 
-// What only the server that wrote it can mend: the message has all that its user needs.
-TEST_CASE("file: a value that has no place here is named with its key") {
+TEST_CASE("file: keys of unsupported types are skipped and counted") {
+  using namespace std::string_literals;
+  const std::string head = "REDIS0004\xfe\x03", rest = "\x00\x01k\x01v\xff"s;
+  // The id of a vector set's type, as redis-server 8.8 writes it.
+  const std::string vectors = "\x07\x01v\x81\xbd\xe7\x2d\xa2\xbb\x1e\xb4\x00\x02\x07\x05\x01x\x00"s;
+  const std::string array = "\x1c\x01z\x02\x01\x09\x00\x03\x01x\x09\x01"s + std::string(8, 7);
+  const std::string expiry = "\xfc" + std::string(8, 1);
+  CHECK(read_keys(head + vectors + expiry + array + rest) ==
+        "3:k=v@-1 array (1), vectorset (1). Skipped. Examples: array \"z\" in database 3, "
+        "vectorset \"v\" in database 3");
+  for (const std::string& key : {vectors, array}) {
+    for (size_t size = 1; size < key.size(); size++)
+      CHECK(read_keys(head + key.substr(0, size)).starts_with("error: "));
+  }
+  const std::string old_json = "\x07\x01j\x81\x45\xe2\x52\x38\xdf\x91\x2c\x01\x00"s;
+  CHECK(read_keys(head + old_json + "\xff").starts_with("ReJSON-RL version 1 (1)"));
+}
+
+TEST_CASE("file: a value whose end cannot be found is named with its key") {
   const std::string head = "REDIS0004\xfe\x03";
-  CHECK(read_keys(head + "\x1c\x04list\x01") ==
-        "error: key \"list\" of database 3 holds an array, which this server does not have: delete "
-        "the key on the server that wrote the file, and save again");
-  CHECK(read_keys(head + "\x21\x01k").find("key \"k\" of database 3 holds a value of type 33,") !=
-        std::string::npos);
-  // The name of a vector set's type, as redis-server 8.8 writes it.
-  const std::string module("\x81\xbd\xe7\x2d\xa2\xbb\x1e\xb4\x00", 9);
-  CHECK(read_keys(head + "\x07\x01v" + module).find("of the module type vectorset in version 0,") !=
-        std::string::npos);
+  CHECK(read_keys(head + "\x21\x01k")
+            .starts_with("error: key \"k\" of database 3 holds a value of RDB type 33,"));
   CHECK(read_keys(head + "\xf3\x01").find("a part of type 243,") != std::string::npos);
 }
 

@@ -10,6 +10,7 @@
 #include "rdb/codec.h"
 #include "rdb/crc64.h"
 #include "rdb/digest.h"
+#include "rdb/skip.h"
 #include "rdb/testing/test_file.h"
 #include "rdb/testing/test_packs.h"
 #include "rdb/testing/test_streams.h"
@@ -64,6 +65,18 @@ bool check_load(Shard& shard, Bytes body) {
   }
   ASSERT_EQ(shard.keyspace.heap().used_bytes(), size_t{0});
   return true;
+}
+
+// A value that loads ends where its last item is skipped.
+void check_items(Shard& shard, Bytes body) {
+  Reader skipping(body);
+  const uint8_t type = skipping.byte();
+  Reader loading = skipping;
+  if (!skip_to_item_count(skipping, type)) return;
+  for (size_t count = skipping.count(1); count > 0 && !skipping.failed(); count--)
+    skip_item(skipping, type);
+  Loaded loaded(shard.keyspace);
+  if (load(loading, type, Options(), loaded)) ASSERT_EQ(skipping.left(), loading.left());
 }
 
 constexpr char kTemplateId = 1;
@@ -168,15 +181,19 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   check_load(shard, static_cast<char>(type) + input.substr(1));
   check_load(shard, static_cast<char>(type) + raw_text(input.substr(1)));
   const std::string whole = whole_value(type, input.substr(1));
+  check_items(shard, whole);
   check_load(shard, whole);
   for (int i = 0; i < 4; i++) {
     std::string damaged = whole;
     damaged[random() % damaged.size()] = static_cast<char>(data[random() % size]);
     if (i % 2) damaged.resize(random() % damaged.size());
+    check_items(shard, damaged);
     check_load(shard, damaged);
     if (!damaged.empty()) check_file(shard, damaged.substr(0, 1) + "\x01k" + damaged.substr(1));
   }
   check_file(shard, input);
+  for (const uint8_t unsupported : {kTypeArray, static_cast<uint8_t>(ValueType::kModule)})
+    check_file(shard, static_cast<char>(unsupported) + ("\x01k" + input));
   for (const Opcode opcode : {Opcode::kModuleData, Opcode::kHashTemplate})
     check_file(shard, static_cast<char>(opcode) + input);
   if (checked_payload(input)) {

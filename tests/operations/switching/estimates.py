@@ -51,7 +51,7 @@ def expect_estimates(fixture, source, reports):
     rows = {name: rows_of(report) for name, report in {**reports, "dump": fixture.check(dump)}.items()}
     first = next(iter(rows.values()))
     expect_import(fixture, dump, {name: each["(total)"]["cobnut"] for name, each in rows.items()})
-    maps = [word for prefix in first if prefix.endswith("*") for word in ("--map", prefix, "compression", "yes")]
+    maps = [word for prefix in first if prefix.endswith("*") for word in ("--map", f"{prefix} compression yes")]
     expect_import(fixture, dump, {name: each["(total)"]["compressed"] for name, each in rows.items()}, maps)
     return first
 

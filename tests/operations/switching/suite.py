@@ -7,10 +7,10 @@ import functools
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import servers
+from . import estimates, keys, servers, unsupported
 from .fixture import REDIS_8, VALKEY_9, SwitchingFixture
 
-SUITE = Suite(__doc__, tests_in(servers), jobs=2, seconds=30)
+SUITE = Suite(__doc__, tests_in(servers, keys, estimates, unsupported), jobs=2, seconds=30)
 
 
 def main() -> int:
