@@ -11,7 +11,7 @@
 #include "main/check/indexes.h"
 #include "main/check/keys.h"
 #include "main/check/options.h"
-#include "main/check/read_only_commands.h"
+#include "main/check/permissions.h"
 #include "main/check/report.h"
 #include "main/check/source.h"
 #include "main/check/usage.h"
@@ -35,16 +35,6 @@ Status check_all(const CheckFlags& flags, const CommandTable& commands, Source& 
   return check_indexes(source, report);
 }
 
-void advise_permissions(const Source& source, Report& report) {
-  if (std::ranges::none_of(source.masters, &Node::was_forbidden) &&
-      std::ranges::none_of(source.replicas, &Node::was_forbidden))
-    return;
-  Section& section = report.section("Permissions");
-  section.note("The user lacks permissions. This one has all that the check needs:");
-  section.lines.push_back("ACL SETUSER cobnut-check on >PASSWORD " +
-                          sufficient_rules(source.masters.front().known_commands()));
-}
-
 Status fill_report(const CommandLine& line, const CommandTable& commands, Report& report) {
   Source source;
   if (!line.check.is_file()) {
@@ -55,8 +45,7 @@ Status fill_report(const CommandLine& line, const CommandTable& commands, Report
     return Error{"there is no such dump file, and a URL begins with redis:// or rediss://"};
   }
   RETURN_IF_ERROR(check_all(line.check, commands, source, report));
-  advise_permissions(source, report);
-  return Ok{};
+  return advise_permissions(source, report);
 }
 
 // With --print-config and --print-indexes, stdout has nothing but what was asked for.

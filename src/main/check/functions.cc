@@ -6,13 +6,12 @@
 #include "base/clock.h"
 #include "base/quoting.h"
 #include "base/text.h"
-#include "script/function_store.h"
-#include "script/interpreter.h"
+#include "script/script_running.h"
 
 namespace cobnut::check {
 namespace {
 
-constexpr int64_t kLibraryMsMax = 5000, kAllLibrariesMsMax = 60'000;
+constexpr int64_t kAllLibrariesMsMax = 60'000;
 
 // Finds the names in calls such as redis.call('GET', ...) and server.pcall("GET", ...).
 std::set<std::string> commands_named_in(Bytes code) {
@@ -30,17 +29,11 @@ std::set<std::string> commands_named_in(Bytes code) {
   return names;
 }
 
-Status load(const std::string& code) {
-  Result<Library> library = make_library(code);
-  RETURN_IF_ERROR(library);
-  return std::make_unique<Interpreter>()->load_library(*library, kLibraryMsMax);
-}
-
 // Returns whether the library has no obstacle.
 bool check_library(const std::string& name, const std::string& code, const CommandTable& table,
                    Section& section) {
   const std::string subject = "The library " + name;
-  const Status loaded = load(code);
+  const Result<Library> loaded = open_library(code, /*is_stored=*/false);
   if (!loaded.ok()) section.obstacle(subject + " does not load: " + loaded.error());
   std::vector<std::string> missing;
   for (const std::string& command : commands_named_in(code)) {

@@ -140,11 +140,8 @@ Result<std::vector<Answer>> Node::exchange(std::span<const Words> requests) {
   for (const Words& request : requests) link_.add(request);
   std::optional<std::vector<Answer>> answers = link_.read_answers(requests.size());
   if (!answers) return lost(monotonic_clock_ms() - began_ms);
-  for (size_t i = 0; i < requests.size(); i++) {
-    const Refusal refusal = refusal_of((*answers)[i]);
-    was_forbidden_ |= refusal == Refusal::kForbidden && requests[i][0] != "PING";
-    if (refusal != Refusal::kUnknown) known_commands_.insert(to_lower(requests[i][0]));
-  }
+  const auto is_forbidden = [](const Answer& answer) { return answer.is_error("NOPERM"); };
+  was_forbidden_ |= requests[0][0] != "PING" && std::ranges::any_of(*answers, is_forbidden);
   return std::move(*answers);
 }
 

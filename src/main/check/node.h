@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -55,8 +54,6 @@ class Node {
   std::string product() const;                // "Redis 7.0.15"
 
   bool was_forbidden() const { return was_forbidden_; }  // It has refused something with NOPERM.
-  // The names of the commands so far that the server knows, in lower case.
-  const std::set<std::string>& known_commands() const { return known_commands_; }
 
  private:
   Status open();
@@ -74,7 +71,6 @@ class Node {
   Fields info_;
   bool is_connected_ = false;
   bool was_forbidden_ = false;
-  std::set<std::string> known_commands_;
   int64_t next_us_ = 0;  // The rate allows the next command at this time.
 };
 

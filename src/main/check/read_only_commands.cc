@@ -35,15 +35,11 @@ bool is_read_only(const into::Words& request) {
          has_it(kSearchCommands);
 }
 
-std::string sufficient_rules(const std::set<std::string>& known) {
-  std::string rules = "~*";
-  const auto allow = [&](std::span<const Bytes> names) {
-    for (const Bytes name : names) rules.append(" +").append(name);
-  };
-  allow(kServerCommands);
-  allow(kKeyCommands);
-  if (known.contains("ft._list")) allow(kSearchCommands);
-  return rules;
+std::vector<Bytes> commands_for_data_servers() {
+  std::vector<Bytes> names(std::begin(kServerCommands), std::end(kServerCommands));
+  names.insert(names.end(), std::begin(kKeyCommands), std::end(kKeyCommands));
+  names.insert(names.end(), std::begin(kSearchCommands), std::end(kSearchCommands));
+  return names;
 }
 
 }  // namespace cobnut::check

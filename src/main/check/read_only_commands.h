@@ -1,8 +1,7 @@
 // The only commands that the check sends, besides AUTH. None changes data or settings. Pure.
 #pragma once
 
-#include <set>
-#include <string>
+#include <vector>
 
 #include "main/into/link.h"
 
@@ -10,8 +9,7 @@ namespace cobnut::check {
 
 bool is_read_only(const into::Words& request);
 
-// Returns the ACL rules that allow the check, and nothing else. ACL SETUSER refuses the commands of
-// an absent module, so `known` has the commands that the server is known to have.
-std::string sufficient_rules(const std::set<std::string>& known);
+// Returns those for a server with data, by their names in ACL rules: "info", "config|get".
+std::vector<Bytes> commands_for_data_servers();
 
 }  // namespace cobnut::check
