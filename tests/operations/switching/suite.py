@@ -7,10 +7,11 @@ import functools
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import estimates, keys, servers, unsupported
+from . import configuration, estimates, keys, permissions, servers, unsupported, usage
 from .fixture import REDIS_8, VALKEY_9, SwitchingFixture
 
-SUITE = Suite(__doc__, tests_in(servers, keys, estimates, unsupported), jobs=2, seconds=30)
+SUITE = Suite(__doc__, tests_in(servers, usage, configuration, permissions, keys, estimates, unsupported),
+              jobs=2, seconds=30)
 
 
 def main() -> int:
