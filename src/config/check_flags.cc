@@ -47,10 +47,10 @@ CheckFlags take_check_flags(std::vector<Flag>& flags, std::vector<std::string>& 
   taken.source = taker.value_of("check-redis");
   taken.output = take_output(taker);
   taken.is_full_scan = taker.has("full-scan");
+  taker.taken.clear();  // The other flags need a server.
   const std::optional<int64_t> sample = taker.number_of("sample", 1);
   if (sample && taken.is_full_scan) taker.refuse("sample", "cannot be used with --full-scan");
   taken.sample = sample.value_or(taken.sample);
-  taker.taken.clear();
   taken.master_name = taker.value_of("master-name");
   taken.rate = taker.number_of("rate", 1).value_or(taken.rate);
   if (taken.output == Output::kConfig) taker.taken.emplace_back("--print-config");

@@ -32,6 +32,7 @@ Status check_all(const CheckFlags& flags, const CommandTable& commands, Source& 
     RETURN_IF_ERROR(check_options(source, flags, commands, report));
   }
   RETURN_IF_ERROR(check_keys(source, flags, report));
+  if (source.is_file()) RETURN_IF_ERROR(check_functions(source, commands, report));
   return check_indexes(source, report);
 }
 

@@ -36,6 +36,11 @@ Status load(const std::string& code) {
   return std::make_unique<Interpreter>()->load_library(*library, kLibraryMsMax);
 }
 
+std::string name_of_library(const std::string& code) {
+  Result<Library> library = make_library(code);
+  return library.ok() ? library->name : "without a name";
+}
+
 // Returns whether the library has no obstacle.
 bool check_library(const std::string& name, const std::string& code, const CommandTable& table,
                    Section& section) {
@@ -61,6 +66,8 @@ Status check_functions(Source& source, const CommandTable& commands, Report& rep
   Section& section = report.section("Commands");
   std::set<std::pair<std::string, std::string>> libraries;  // their names and code
   bool is_fine = true;
+  for (const std::string& code : source.dump_libraries)
+    libraries.emplace(name_of_library(code), code);
   for (Node& node : source.masters) {
     if (node.is_before("7.0.0")) continue;  // It has no functions.
     Result<Answer> list = node.ask({"FUNCTION", "LIST", "WITHCODE"});

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "config/flags.h"
 #include "main/check/node.h"
@@ -11,9 +12,10 @@
 namespace cobnut::check {
 
 struct Source {
-  std::string dump_path;      // If it is set, there are no nodes.
-  std::deque<Node> masters;   // Together they have each key once. All are connected.
-  std::deque<Node> replicas;  // Only their statistics are read.
+  std::string dump_path;                    // If it is set, there are no nodes.
+  std::vector<std::string> dump_libraries;  // check_keys() finds the code of the functions.
+  std::deque<Node> masters;                 // Together they have each key once. All are connected.
+  std::deque<Node> replicas;                // Only their statistics are read.
   bool is_cluster = false;
   std::string sentinel_name;  // the master's name, if the URL is that of a Sentinel
 

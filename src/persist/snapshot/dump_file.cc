@@ -240,7 +240,7 @@ Status accept_unsupported(Server& server, const rdb::UnsupportedKeys& unsupporte
     if (!how.skips_unsupported && !server.options.current().skip_unsupported_keys)
       return Error{unsupported.refusal()};
     log::warning("save", "skip-unsupported-keys has left out keys: %s",
-                 unsupported.describe("No file that this server writes will have them").c_str());
+                 unsupported.describe("The next save will lack them too").c_str());
   }
   server.saving.keys_skipped.store(unsupported.keys());
   return Ok{};

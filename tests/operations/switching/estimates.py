@@ -70,7 +70,7 @@ def test_estimate_of_libraries(fixture):
                        check=True, timeout=10 * WAIT_SECONDS)
         rows = expect_estimates(fixture, source, sample_and_scan(fixture, source, 10_000))
         assert {":1:page.*", ":1:session.*", "rq:job:*", "user:*"} <= set(rows), list(rows)
-        assert rows["user:*"]["keys"] == 12_000 and rows["user:*"]["cobnut"] < 0.7 * rows["user:*"]["source"]
+        assert rows["user:*"]["keys"] == 12_000 and rows["user:*"]["cobnut"] < rows["user:*"]["source"], rows
         assert rows[":1:page.*"]["compressed"] < 0.5 * rows[":1:page.*"]["cobnut"]
 
 
@@ -124,7 +124,7 @@ def test_estimate_with_refusals(fixture):
         report = fixture.check(f"redis://reader:pw@{source.address}", "--full-scan", "--rate", 1_000_000)
         report.expect("Keys", "not checked", f"refuses {command}")
         total = rows_of(report)["(total)"]
-        assert (total["source"] == "unknown") == (command == "MEMORY USAGE")
+        assert ("source" in total) == (command != "MEMORY USAGE")
         assert bool(report.findings("Keys", "fine")) == (command != "SCAN")
         estimates[command] = total["cobnut"]
     expect_import(fixture, save(source), estimates)

@@ -38,7 +38,8 @@ def fill_rows(connection: redis.Redis, chance: random.Random) -> None:
     pipeline = connection.pipeline(transaction=False)
     for number in range(12000):
         pipeline.hset(f"user:{number}", mapping={
-            "name": sentence(chance, 2), "email_address": f"user{number}@example.com", "created_at": 1700000000 + number,
+            "name": sentence(chance, 2), "email_address": f"user{number}@example.com",
+            "created_at": 1700000000 + number,
             "preferred_language": chance.choice(["en", "de", "fr"]), "loyalty_points": chance.randrange(10000)})
     for number in range(300):
         pipeline.sadd(f"tags:{number}", *sentence(chance, chance.randrange(1, 300)).split())

@@ -4,7 +4,7 @@ import re
 import shutil
 
 from tests.harness import HOST, ROOT, Server, until
-from tests.harness.resp import encode
+from tests.harness.resp import Error, encode
 
 from .fixture import REDIS_8
 
@@ -115,17 +115,19 @@ def test_replica_skips_commands(fixture):
     with fixture.running([*SKIP, "--replicaof", HOST, master.port, "--appendonly", "yes",
                           "--propagation-error-behavior", "panic"]) as replica, master.connect() as client:
         replica.await_link()
-        client.call_all([
+        replies = client.call_all([
             ("MSET", "renamed", 1, "copied", 1, "restored", 1, "source", 1),
             ("VADD", "vectors:a", "VALUES", 2, 5, 5, "three"), ("ARSET", "array:new", 0, "x"),
             ("MULTI",), ("VREM", "vectors:a", "one"), ("SET", "in-transaction", 1), ("EXEC",),
-            ("COPY", "vectors:a", "copied", "REPLACE"), ("COPY", "vectors:a", "list", "DB", 3, "REPLACE"),
+            ("COPY", "array:ring", "copied", "REPLACE"), ("COPY", "array:ring", "list", "DB", 3, "REPLACE"),
             ("RESTORE", "restored", 0, client.call("DUMP", "array:ring"), "REPLACE"),
             ("RENAME", "vectors:b", "renamed"), ("EXPIRE", "array:ring", 1000), ("SET", "array:kinds", "a string now"),
             ("COPY", "source", "target"), ("RENAME", "source", "moved"), ("SET", "last", 1)])
+        assert not any(isinstance(reply, Error) for reply in replies), replies
         until("the replica has the last key", lambda: replica.ask("EXISTS", "last"))
         supported = {key for key in client.call("KEYS", "*") if client.call("TYPE", key) in (b"string", b"hash")}
-        assert set(replica.ask("KEYS", "*")) == supported and "db3" not in replica.info("keyspace")
+        assert set(replica.ask("KEYS", "*")) == supported
+        assert "db3" not in replica.info("keyspace"), replica.info("keyspace")
         assert skipped(replica) == (5, 7)
         assert replica.info("replication")["cobnut_master_commands_failed"] == "0"
         assert master.info("stats")["sync_full"] == "1"

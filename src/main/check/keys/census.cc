@@ -4,7 +4,7 @@
 
 namespace cobnut::check {
 
-int64_t Census::keys() const {
+int64_t count_keys(std::span<const DatabaseSize> databases) {
   int64_t sum = 0;
   for (const DatabaseSize& database : databases) sum += database.keys;
   return sum;

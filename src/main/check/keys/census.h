@@ -19,8 +19,10 @@ struct DatabaseSize {
   int64_t keys = 0, expiring = 0;
 };
 
+int64_t count_keys(std::span<const DatabaseSize> databases);
+
 struct Census {
-  int64_t keys() const;  // of all databases
+  int64_t keys() const { return count_keys(databases); }
   void count(const DatabaseSize& more);
 
   std::vector<DatabaseSize> databases;  // the sums of all masters

@@ -120,6 +120,21 @@ void add_tables(double tables, std::vector<PrefixEstimate>& estimates) {
   }
 }
 
+PrefixEstimate sum_of(const std::vector<PrefixEstimate>& estimates, double empty_server) {
+  const auto add = [](std::optional<double>& sum, std::optional<double> bytes) {
+    sum = sum && bytes ? std::optional(*sum + *bytes) : std::nullopt;
+  };
+  PrefixEstimate total{
+      .label = "(total)", .bytes_here = empty_server, .bytes_compressed = empty_server};
+  for (const PrefixEstimate& estimate : estimates) {
+    total.keys += estimate.keys;
+    total.bytes_there += estimate.bytes_there;
+    add(total.bytes_here, estimate.bytes_here);
+    add(total.bytes_compressed, estimate.bytes_compressed);
+  }
+  return total;
+}
+
 }  // namespace
 
 Result<std::vector<PrefixEstimate>> estimate_memory(const Census& census, ValueReader& reader) {
@@ -131,7 +146,9 @@ Result<std::vector<PrefixEstimate>> estimate_memory(const Census& census, ValueR
     RETURN_IF_ERROR(trial.load(std::move(group.keys), reader));
     trial.measure(estimate);
   }
-  add_tables(measure_tables(census, expiry_times), estimates);
+  const double empty_server = measure_tables({}, {});
+  add_tables(measure_tables(census.databases, expiry_times) - empty_server, estimates);
+  estimates.push_back(sum_of(estimates, empty_server));
   return estimates;
 }
 

@@ -18,6 +18,7 @@ struct PrefixEstimate {
   std::optional<double> bytes_here, bytes_compressed;
 };
 
+// The last element is the total. Only it includes the memory of an empty server.
 Result<std::vector<PrefixEstimate>> estimate_memory(const Census& census, ValueReader& reader);
 
 }  // namespace cobnut::check

@@ -38,8 +38,8 @@ class MasterCensus {
           see(database, std::clamp(wanted, std::min(kSeenKeysMin, database.keys), database.keys)));
     }
     if (hidden_ > 0) {
-      section_.not_checked(master_.node().address().text() + " hides " + Cell::count(hidden_).text +
-                           " keys from this user, or has moved them. The memory lacks them.");
+      section_.not_checked(master_.node().address().text() + " hides " + counted(hidden_, "key") +
+                           " from this user, or has moved them. The memory lacks them.");
     }
     if (is_whole_ && hidden_ == 0 && census_.has_all_sizes) memory_.compare(is_sampled_, section_);
     return Ok{};
@@ -66,10 +66,10 @@ class MasterCensus {
       is_done = (prefers_drawing ? scan_names : draw_names)(master_, database.db, count, take);
     RETURN_IF_ERROR(is_done);
     if (*is_done) return Ok{};
-    is_whole_ = false;
-    section_.not_checked(master_.node().address().text() + " does not list the " +
-                         Cell::count(database.keys).text + " keys of database " +
-                         to_text(database.db) + ". The memory lacks them.");
+    is_whole_ = census_.has_all_types = false;
+    section_.not_checked(master_.node().address().text() + " does not list " +
+                         counted(database.keys, "key") + " of database " + to_text(database.db) +
+                         ". The memory lacks them.");
     return Ok{};
   }
 

@@ -93,18 +93,19 @@ size_t TrialKeyspace::compress(double factor) {
 
 // It fills one shard with dummy keys. A table's memory for each key repeats with every doubling, so
 // a large shard is halved until it is cheap to fill.
-double measure_tables(const Census& census, std::span<const int64_t> expiry_times) {
+double measure_tables(std::span<const DatabaseSize> databases,
+                      std::span<const int64_t> expiry_times) {
   constexpr int64_t kDummyKeysMax = 1 << 16;
   constexpr size_t kDatabasesMax = 1024;  // Further ones share tables in the trial.
   auto parts = static_cast<int64_t>(shard_count(Options(), available_cpus()));
-  while (census.keys() / parts > kDummyKeysMax) parts *= 2;
-  const size_t tables = std::clamp<size_t>(census.databases.size(), 1, kDatabasesMax);
+  while (count_keys(databases) / parts > kDummyKeysMax) parts *= 2;
+  const size_t tables = std::clamp<size_t>(databases.size(), 1, kDatabasesMax);
   PagePool pages;
   Keyspace shard(0, kSlots, static_cast<int>(tables), pages, default_allocator(), wall_clock_ms());
   shard.set_time(timestamp_now(monotonic_clock_ms()));
   size_t made = 0;
-  for (size_t i = 0; i < census.databases.size(); i++) {
-    const DatabaseSize& database = census.databases[i];
+  for (size_t i = 0; i < databases.size(); i++) {
+    const DatabaseSize& database = databases[i];
     for (int64_t key = 0; key < (database.keys + parts / 2) / parts; key++, made++) {
       const bool expires = key < database.expiring / parts && !expiry_times.empty();
       const std::string name = std::to_string(made);

@@ -43,6 +43,7 @@ class TrialKeyspace {
 
 // Returns the memory of the hash tables, timers and lock stripes of a server on this machine with
 // such databases. `expiry_times` has examples.
-double measure_tables(const Census& census, std::span<const int64_t> expiry_times);
+double measure_tables(std::span<const DatabaseSize> databases,
+                      std::span<const int64_t> expiry_times);
 
 }  // namespace cobnut::check
