@@ -50,6 +50,10 @@ CheckFlags take_check_flags(std::vector<Flag>& flags, std::vector<std::string>& 
   taker.taken.clear();  // The other flags need a server.
   const std::optional<int64_t> sample = taker.number_of("sample", 1);
   if (sample && taken.is_full_scan) taker.refuse("sample", "cannot be used with --full-scan");
+  const bool reads_keys = taken.output == Output::kText || taken.output == Output::kJson;
+  if (!reads_keys && (sample || taken.is_full_scan))
+    taker.refuse(sample ? "sample" : "full-scan",
+                 "--print-config and --print-indexes read no keys");
   taken.sample = sample.value_or(taken.sample);
   taken.master_name = taker.value_of("master-name");
   taken.rate = taker.number_of("rate", 1).value_or(taken.rate);

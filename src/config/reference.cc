@@ -54,15 +54,17 @@ std::string summary(Bytes doc) {
                                                     : doc.substr(0, doc.find_first_of(";:")));
 }
 
-// The short help has only one line for the archive, so that it fits a screen.
-void add_actions(std::string& out, bool is_short) {
+// The short help leaves these out, so that it fits a screen. It has its own line for the archive.
+bool is_detail(const ActionFlag& row) {
   using enum CommandLine::Action;
+  if (row.action == kCheckRedis) return row.flag != "--check-redis";
+  return row.action == kListArchive || row.action == kVerifyArchive || row.action == kRestore ||
+         row.action == kDumpLog || row.flag == "--replicas";
+}
+
+void add_actions(std::string& out, bool is_short) {
   for (const ActionFlag& action : action_flags()) {
-    const bool is_detail =
-        is_short && (action.action == kListArchive || action.action == kVerifyArchive ||
-                     action.action == kRestore ||
-                     (action.action == kCheckRedis && action.flag != "--check-redis"));
-    if (!action.doc.empty() && !is_detail)
+    if (!action.doc.empty() && !(is_short && is_detail(action)))
       out += "  " + padded(std::string(action.flag)) + std::string(action.doc) + "\n";
   }
 }

@@ -53,7 +53,8 @@ Status fill_report(const CommandLine& line, const CommandTable& commands, Report
 std::string output_of(Report& report, Output output) {
   if (output == Output::kText) return report.text();
   if (output == Output::kJson) return report.json();
-  fputs(report.warnings().c_str(), stderr);
+  const std::string warnings = report.warnings();
+  fputs((warnings + report.section("Permissions").script()).c_str(), stderr);
   return report.section(output == Output::kConfig ? "Options" : "Indexes").script();
 }
 

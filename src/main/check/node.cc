@@ -83,7 +83,9 @@ Status Node::greet() {
   Result<std::vector<Answer>> answers = exchange({&ping, 1});
   RETURN_IF_ERROR(answers);
   const Answer& answer = answers->front();
-  if (answer.text == "PONG" || answer.is_error("NOAUTH") || answer.is_error("NOPERM")) return Ok{};
+  if (answer.text == "PONG" || answer.is_error("NOAUTH") || answer.is_error("NOPERM") ||
+      refusal_of(answer) == Refusal::kUnknown)
+    return Ok{};
   const std::string verb = answer.is_error() ? " refuses clients: " : " is no Redis: it says ";
   return Error{address().text() + verb + printable(answer.text, kErrorBytesMax)};
 }

@@ -86,7 +86,8 @@ def test_no_secrets(fixture):
 
 def test_managed_service(fixture):
     """without CONFIG and ACL, the file follows INFO and is locked"""
-    hidden = [word for name in ("CONFIG", "ACL", "MODULE", "PSYNC", "SYNC") for word in ("--rename-command", name, "")]
+    hidden = [word for name in ("CONFIG", "ACL", "MODULE", "PSYNC", "SYNC", "PING")
+              for word in ("--rename-command", name, "")]
     server = fixture.source(flags=[*hidden, "--maxmemory", "64mb", "--maxmemory-policy", "volatile-lru"])
     report = fixture.check(server)
     report.expect("Options", "not checked", "CONFIG GET")

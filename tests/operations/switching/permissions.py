@@ -17,8 +17,10 @@ def test_restricted_user(fixture):
                 report.expect("Commands", "not checked", "Commands in use")
                 assert not report.findings("Commands", "fine"), report.output
         assert "things were not checked" in fixture.run_check(f"redis://narrow:pw@{server.address}").stdout
+        rule = report.lines("Permissions")[0]
+        assert rule in fixture.run_check(f"redis://narrow:pw@{server.address}", "--print-config").stderr
 
-        server.order(*report.lines("Permissions")[0].split())
+        server.order(*rule.split())
         report = fixture.check(f"redis://cobnut-check:PASSWORD@{server.address}", "--full-scan")
         assert '"not_checked":0' in report.output and "Permissions" not in report.sections, report.output
         with server.client("cobnut-check", "PASSWORD") as client:

@@ -151,6 +151,7 @@ def test_wrong_arguments(fixture):
                          ([url, url], "one URL"), ([url, "--json", url], "one URL"), ([""], "needs a value"),
                          ([url, "--rate", 0], "--rate"), ([url, "--sample", 5, "--full-scan"], "--sample"),
                          ([url, "--json", "--print-config"], "only one"), ([url, "--pass", SECRET], "is no flag"),
+                         ([url, "--print-config", "--full-scan"], "read no keys"),
                          ([url, "--tls-ca-cert-file", "ca"], "rediss://"), (["dump.rdb", "--print-config"], "a URL")):
         expect_failure(fixture.run_check(*words), cause)
 
