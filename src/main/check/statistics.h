@@ -15,7 +15,7 @@ struct Statistics {
   };
 
   void add_commandstats(Bytes info);  // the reply to INFO commandstats
-  // The last command of a client counts as a call, if commandstats has none. It may have been reset.
+  // The last command of a client counts as a call if commandstats has none, as after a reset.
   void add_clients(Bytes client_list);
 
   std::map<std::string, Calls> commands;     // The names are in lower case, as in "client|list".

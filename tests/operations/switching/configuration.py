@@ -2,25 +2,25 @@
 import hashlib
 import os
 
-from tests.harness import HOST
+from tests.harness import HOST, Client, Server
 
-from .fixture import VALKEY_9
+from .fixture import VALKEY_9, SwitchingFixture
 
 CARRIED = {"maxmemory": "104857600", "maxmemory-policy": "allkeys-lfu", "appendonly": "yes", "timeout": "300",
            "save": "900 1", "notify-keyspace-events": "xE", "databases": "4", "hash-max-listpack-entries": "64"}
 
 
-def file_of(fixture, source, status=0):
+def file_of(fixture: SwitchingFixture, source: Server, status: int = 0) -> list[str]:
     run = fixture.run_check(source, "--print-config")
     assert run.returncode == status, run
     return run.stdout.splitlines()
 
 
-def option_of(client, name):
+def option_of(client: Client, name: str) -> str:
     return client.call("CONFIG", "GET", name)[1].decode()
 
 
-def test_file_starts(fixture):
+def test_file_starts(fixture: SwitchingFixture) -> None:
     """the file starts a Cobnut with the source's options and version"""
     for kind in fixture.kinds():
         flags = [word for name, value in CARRIED.items() for word in (f"--{name}", value)]
@@ -36,7 +36,7 @@ def test_file_starts(fixture):
             assert trial.info("server")["redis_version"] == server.info("server")["redis_version"]
 
 
-def test_trial_is_harmless(fixture):
+def test_trial_is_harmless(fixture: SwitchingFixture) -> None:
     """even in the source's directory, the file takes none of its role, addresses and files"""
     master = fixture.source(flags=["--repl-diskless-sync-delay", 0])
     source = fixture.source(flags=["--replicaof", HOST, master.port, "--pidfile", "redis.pid", "--logfile", "redis.log",
@@ -48,7 +48,7 @@ def test_trial_is_harmless(fixture):
     names = {line.split()[0] for line in lines if line and not line.startswith("#")}
     assert names == {"port", "dbfilename", "redis-version", "save"}, lines
 
-    def files():
+    def files() -> dict[str, int]:
         return {name: os.stat(f"{source.folder}/{name}").st_ino for name in ("dump.rdb", "redis.pid", "redis.sock")}
 
     before = files()
@@ -58,7 +58,7 @@ def test_trial_is_harmless(fixture):
     assert files() == before and master.info("replication")["connected_slaves"] == "1"
 
 
-def test_no_secrets(fixture):
+def test_no_secrets(fixture: SwitchingFixture) -> None:
     """the file has no password and no hash, and lets nobody in who needed one"""
     secrets = ["of-default", "of-master", "of-shop", "of-key"]
     for kind in fixture.kinds():
@@ -84,7 +84,7 @@ def test_no_secrets(fixture):
             client.expect("SET log:1 value", "NOPERM*")
 
 
-def test_managed_service(fixture):
+def test_managed_service(fixture: SwitchingFixture) -> None:
     """without CONFIG and ACL, the file follows INFO and is locked"""
     hidden = [word for name in ("CONFIG", "ACL", "MODULE", "PSYNC", "SYNC", "PING")
               for word in ("--rename-command", name, "")]
@@ -99,7 +99,7 @@ def test_managed_service(fixture):
         client.expect("GET key", "NOAUTH*")
 
 
-def test_refused_values(fixture):
+def test_refused_values(fixture: SwitchingFixture) -> None:
     """a value that Cobnut refuses is an obstacle, and the file starts without it"""
     server = fixture.source(flags=["--proto-max-bulk-len", "5gb", "--tls-protocols", "TLSv1"])
     report = fixture.check(server)
@@ -109,7 +109,7 @@ def test_refused_values(fixture):
         assert trial.ask("PING") == b"PONG"
 
 
-def test_refused_user(fixture):
+def test_refused_user(fixture: SwitchingFixture) -> None:
     """a user with Valkey's rule for databases is an obstacle, and is off in the file"""
     server = fixture.source(VALKEY_9, ["--hash-seed", "of-hashes"])
     server.order("ACL", "SETUSER", "tenant", "on", "nopass", "~*", "+@all", "db=1")

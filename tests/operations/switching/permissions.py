@@ -1,8 +1,9 @@
 """Restricted users."""
+from .fixture import SwitchingFixture
 from .usage import fill_by_libraries
 
 
-def test_restricted_user(fixture):
+def test_restricted_user(fixture: SwitchingFixture) -> None:
     """what a user may not read is not checked, and the printed rule suffices"""
     for kind in fixture.kinds():
         server = fixture.source(kind)

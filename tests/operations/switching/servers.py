@@ -2,27 +2,31 @@
 import contextlib
 import os
 import socket
+import subprocess
 import threading
+from collections.abc import Iterator
 
 from tests.harness import HOST, sentinel, until
 from tests.harness.certificates import Authority
 from tests.harness.cluster import Cluster
 
+from .fixture import SwitchingFixture
+
 SECRET = "hush-7f3a"
 
 
-def expect_failure(run, *causes):
+def expect_failure(run: subprocess.CompletedProcess[str], *causes: str) -> None:
     assert run.returncode == 2 and not run.stdout, run
     assert all(cause in run.stderr for cause in causes), run
     assert SECRET not in run.stderr and "\x1b" not in run.stderr, run
 
 
 @contextlib.contextmanager
-def impostor(greeting):
+def impostor(greeting: bytes) -> Iterator[tuple[str, list[bytes]]]:
     """Yields the address of a server that answers everything with `greeting`, and the list of what it reads."""
     received = []
 
-    def serve():
+    def serve() -> None:
         with contextlib.suppress(OSError), listener.accept()[0] as connection:
             while request := connection.recv(4096):
                 received.append(request)
@@ -33,7 +37,7 @@ def impostor(greeting):
         yield f"{HOST}:{listener.getsockname()[1]}", received
 
 
-def test_alone(fixture):
+def test_alone(fixture: SwitchingFixture) -> None:
     """an empty server has no obstacle, and its report fits a screen"""
     for kind in fixture.kinds():
         server = fixture.source(kind)
@@ -43,7 +47,7 @@ def test_alone(fixture):
         fixture.check(server).expect("Servers", "fine", kind, server.address)
 
 
-def test_replica(fixture):
+def test_replica(fixture: SwitchingFixture) -> None:
     """a master and its replica each say that the other's commands were not checked"""
     master = fixture.source(flags=["--repl-diskless-sync-delay", 0])
     replica = fixture.source(flags=["--replicaof", HOST, master.port])
@@ -52,7 +56,7 @@ def test_replica(fixture):
     fixture.check(replica).expect("Servers", "not checked", f"the master {master.address}")
 
 
-def test_sentinel(fixture):
+def test_sentinel(fixture: SwitchingFixture) -> None:
     """a Sentinel leads to its master and replicas, with their password or its own"""
     for kind in fixture.kinds():
         master = fixture.source(kind, ["--repl-diskless-sync-delay", 0])
@@ -79,7 +83,7 @@ def test_sentinel(fixture):
         expect_failure(fixture.run_check(f"redis://:{SECRET}@{master.address}", "--master-name", "x"), "a Sentinel")
 
 
-def test_cluster(fixture):
+def test_cluster(fixture: SwitchingFixture) -> None:
     """any node leads to all masters and replicas, and a master that is down ends the check"""
     for kind in fixture.kinds():
         cluster = Cluster([fixture.program(kind)], os.path.join(fixture.folder, kind.split()[1]))
@@ -107,7 +111,7 @@ def test_cluster(fixture):
         expect_failure(fixture.run_check(second), third.address, "connection refused")
 
 
-def test_tls(fixture):
+def test_tls(fixture: SwitchingFixture) -> None:
     """TLS works with a client certificate, and each mistake with it is named"""
     ours, other = Authority(f"{fixture.folder}/ours"), Authority(f"{fixture.folder}/other")
     trust = ["--tls-ca-cert-file", ours.own.cert]
@@ -129,7 +133,7 @@ def test_tls(fixture):
     expect_failure(fixture.run_check(f"rediss://{server.address}", *trust), "redis://")
 
 
-def test_passwords(fixture):
+def test_passwords(fixture: SwitchingFixture) -> None:
     """a password comes from the URL or the environment, and no message repeats it"""
     for kind in fixture.kinds():
         server = fixture.source(kind, ["--requirepass", "p@ss/word"])
@@ -142,21 +146,21 @@ def test_passwords(fixture):
         expect_failure(fixture.run_check(f"redis://:{SECRET}@{fixture.source(flags=flags).address}"), cause)
 
 
-def test_wrong_arguments(fixture):
+def test_wrong_arguments(fixture: SwitchingFixture) -> None:
     """a mistake on the command line has the status 2"""
     where = f"{HOST}:{fixture.free_port()}"
     url = f"redis://:{SECRET}@{where}"
     for words, cause in (([url], "connection refused"), ([f"{url}/3"], "no database"),
                          ([f"http://:{SECRET}@{where}"], "needs a URL"), ([f":{SECRET}@{where}"], "no such dump file"),
                          ([url, url], "one URL"), ([url, "--json", url], "one URL"), ([""], "needs a value"),
-                         ([url, "--rate", 0], "--rate"), ([url, "--sample", 5, "--full-scan"], "--sample"),
+                         ([url, "--rate", "0"], "--rate"), ([url, "--sample", "5", "--full-scan"], "--sample"),
                          ([url, "--json", "--print-config"], "only one"), ([url, "--pass", SECRET], "is no flag"),
                          ([url, "--print-config", "--full-scan"], "read no keys"),
                          ([url, "--tls-ca-cert-file", "ca"], "rediss://"), (["dump.rdb", "--print-config"], "a URL")):
         expect_failure(fixture.run_check(*words), cause)
 
 
-def test_no_redis(fixture):
+def test_no_redis(fixture: SwitchingFixture) -> None:
     """a server of another kind is named as such, and does not get the password"""
     for greeting in (b"HTTP/1.1 400 Bad Request\r\n\r\n", b"ERROR\r\n", b"+OK POP3 \x1b[2J\r\n", b"$99999999999\r\n",
                      b"*1\r\n" * 100):
@@ -167,14 +171,14 @@ def test_no_redis(fixture):
         expect_failure(fixture.run_check(f"redis://{address}"), "no redis_version")
 
 
-def test_hang(fixture):
+def test_hang(fixture: SwitchingFixture) -> None:
     """a server that hangs ends the check"""
     server = fixture.source()
     server.pause()
     expect_failure(fixture.run_check(server), "does not answer in time")
 
 
-def test_lost_connection(fixture):
+def test_lost_connection(fixture: SwitchingFixture) -> None:
     """a connection that breaks later gives no report"""
     with fixture.scripted({"INFO": b"+redis_version:7.0.0\r\n", "CLIENT LIST": b"garbage\r\n"}) as url:
         expect_failure(fixture.run_check(url), "was lost")

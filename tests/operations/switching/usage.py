@@ -3,21 +3,21 @@ import os
 import re
 import subprocess
 
-from tests.harness import ROOT, WAIT_SECONDS
+from tests.harness import ROOT, WAIT_SECONDS, Server
 from tests.harness.needs import python_with
 
-from .fixture import REDIS_8, VALKEY_9
+from .fixture import REDIS_8, VALKEY_9, SwitchingFixture
 
 LIBRARY = "#!lua name={0}\n{1}\nredis.register_function('{0}', function() {2} end)"
 
 
-def fill_by_libraries(server):
+def fill_by_libraries(server: Server) -> None:
     python = python_with("redis", "rq", "django_redis")
     program = os.path.join(ROOT, "tests/operations/switching/application.py")
     subprocess.run([python, "-I", program, str(server.port)], check=True, timeout=5 * WAIT_SECONDS)
 
 
-def test_libraries(fixture):
+def test_libraries(fixture: SwitchingFixture) -> None:
     """redis-py, RQ and django-redis meet no obstacle, and only some differences"""
     for kind in fixture.kinds():
         server = fixture.source(kind)
@@ -30,16 +30,16 @@ def test_libraries(fixture):
         assert not re.search("JSON|SORT|MIGRATE|MONITOR|search", " ".join(report.findings("Commands", "note")))
 
 
-def test_writes_nothing(fixture):
+def test_writes_nothing(fixture: SwitchingFixture) -> None:
     """MONITOR and commandstats show only commands that read, and the data stay the same"""
     for kind in fixture.kinds():
         server = fixture.source(kind, ["--enable-debug-command", "yes"])
         fill_by_libraries(server)
         server.ask("FUNCTION", "LOAD", LIBRARY.format("lib", "", "redis.call('SET', 'a', 1)"))
         with server.connect() as client, server.connect() as monitor:
-            def state():
+            def state() -> tuple[object, ...]:
                 return (client.call("DEBUG", "DIGEST"), client.call("ACL", "LIST"), client.call("CONFIG", "GET", "*"),
-                        re.search(r"rdb_changes_since_last_save:\d+", client.text("INFO persistence"))[0])
+                        re.findall(r"rdb_changes_since_last_save:\d+", client.text("INFO persistence")))
 
             before = state()
             client.ok("CONFIG RESETSTAT")
@@ -58,7 +58,7 @@ def test_writes_nothing(fixture):
             assert state() == before
 
 
-def test_missing_commands(fixture):
+def test_missing_commands(fixture: SwitchingFixture) -> None:
     """a command that Cobnut lacks is an obstacle, also if only CLIENT LIST shows it"""
     server = fixture.source(REDIS_8)
     with server.connect() as client:
@@ -73,7 +73,7 @@ def test_missing_commands(fixture):
         assert "VADD" not in fixture.check(server).expect("Commands", "obstacle", "ARGET")
 
 
-def test_missing_subcommand(fixture):
+def test_missing_subcommand(fixture: SwitchingFixture) -> None:
     """a missing subcommand that only an operator has tried is a note"""
     server = fixture.source(flags=["--enable-module-command", "yes"])
     server.ask("MODULE", "UNLOAD", "nothing")
@@ -82,12 +82,13 @@ def test_missing_subcommand(fixture):
     assert report.status == 0, report.output
 
 
-def test_functions(fixture):
+def test_functions(fixture: SwitchingFixture) -> None:
     """libraries are loaded, and searched for missing commands"""
     for kind in fixture.kinds():
         server = fixture.source(kind)
         logging = "redis.log(redis.LOG_WARNING, 'hello')" if kind != VALKEY_9 else ""  # It crashes Valkey 9.1.0.
-        server.ask("FUNCTION", "LOAD", LIBRARY.format("good", logging, "redis.call('get', 'a'); redis.call('H' .. 'GET')"))
+        calls = "redis.call('get', 'a'); redis.call('H' .. 'GET')"
+        server.ask("FUNCTION", "LOAD", LIBRARY.format("good", logging, calls))
         fixture.check(server).expect("Commands", "fine", "loads each library")
         server.ask("FUNCTION", "LOAD", LIBRARY.format("series", "", 'redis.pcall( "ts.add", 1); redis.set_repl(0)'))
         report = fixture.check(server)
@@ -96,15 +97,15 @@ def test_functions(fixture):
         assert report.status == 1
 
 
-def bulk(text):
+def bulk(text: bytes) -> bytes:
     return b"$%d\r\n%s\r\n" % (len(text), text)
 
 
-def array(*items):
+def array(*items: bytes) -> bytes:
     return b"*%d\r\n%s" % (len(items), b"".join(items))
 
 
-def test_hostile_names(fixture):
+def test_hostile_names(fixture: SwitchingFixture) -> None:
     """what a server says stays text, on the screen, in JSON and in the file"""
     evil = b'\x1b[2J"\xff\\'
     injection = b"127.0.0.1\nreplicaof 127.0.0.1 1"
