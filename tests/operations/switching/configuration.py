@@ -68,7 +68,7 @@ def test_no_secrets(fixture: SwitchingFixture) -> None:
             client.ok("ACL SETUSER shop on >of-shop ~shop:* &news +@read +set (%R~log:* +get)",
                       "ACL SETUSER gone off nopass +@all")
         url = f"redis://:of-default@{server.address}"
-        runs = [fixture.run_check(url, *flags) for flags in ([], ["--json"], ["--print-config"])]
+        runs = [fixture.run_check(url, *flags) for flags in (["--full-scan"], ["--json"], ["--print-config"])]
         printed = "".join(run.stdout + run.stderr for run in runs)
         for secret in secrets:
             assert secret not in printed and hashlib.sha256(secret.encode()).hexdigest() not in printed, printed

@@ -24,7 +24,7 @@ def expect_failure(run: subprocess.CompletedProcess[str], *causes: str) -> None:
 @contextlib.contextmanager
 def impostor(greeting: bytes) -> Iterator[tuple[str, list[bytes]]]:
     """Yields the address of a server that answers everything with `greeting`, and the list of what it reads."""
-    received = []
+    received: list[bytes] = []
 
     def serve() -> None:
         with contextlib.suppress(OSError), listener.accept()[0] as connection:
@@ -142,8 +142,9 @@ def test_passwords(fixture: SwitchingFixture) -> None:
         expect_failure(fixture.run_check(server), "needs a password")
         for login in (f":{SECRET}", f"nobody:{SECRET}", SECRET):
             expect_failure(fixture.run_check(f"redis://{login}@{server.address}"), "the password is wrong")
-    for flags, cause in (([], "it has no password"), (["--rename-command", "AUTH", ""], "does not know AUTH")):
-        expect_failure(fixture.run_check(f"redis://:{SECRET}@{fixture.source(flags=flags).address}"), cause)
+    unguarded, without_auth = fixture.source(), fixture.source(flags=["--rename-command", "AUTH", ""])
+    expect_failure(fixture.run_check(f"redis://:{SECRET}@{unguarded.address}"), "it has no password")
+    expect_failure(fixture.run_check(f"redis://:{SECRET}@{without_auth.address}"), "does not know AUTH")
 
 
 def test_wrong_arguments(fixture: SwitchingFixture) -> None:
