@@ -338,6 +338,12 @@ const Metric kMetricTable[] = {
      "expired keys that a master skipped in the last RDB file"},
     {"Persistence", "rdb_last_load_keys_loaded", kGauge, field<&Stats::last_load_keys>,
      "keys loaded from the last RDB file"},
+    {"Persistence", "cobnut_unsupported_keys_skipped", kGauge,
+     field<&Stats::unsupported_keys_skipped>,
+     "keys that `skip-unsupported-keys` left out of the last RDB file"},
+    {"Persistence", "cobnut_unsupported_commands_skipped", kCounter,
+     field<&Stats::unsupported_commands_skipped>,
+     "commands of a master or an imported AOF that `skip-unsupported-keys` left out"},
     {"Persistence", "aof_enabled", kGauge, flag<&Stats::log_on>,
      "1 if the append-only log (AOF) is on"},
     {"Persistence", "aof_rewrite_in_progress", kGauge, flag<&Stats::log_compaction_runs>,
@@ -572,6 +578,9 @@ const Metric kMetricTable[] = {
      "vectors that queries scan, because they are not in their graph yet"},
     {"Search", "search_backfills", kGauge, of_indexes<&SearchIndexStats::backfilling>,
      "indexes that still read the existing keys"},
+    {"Search", "search_missing_indexes", kGauge,
+     [](const Stats& f) -> Value { return uint64_t{f.missing_indexes.size()}; },
+     "indexes of Redis or Valkey that were not imported, and that nobody has created here"},
 };
 
 }  // namespace

@@ -121,6 +121,7 @@ struct ServerStats {
   uint64_t changes_since_save = 0, saves = 0;
   uint64_t save_value_bytes = 0, save_name_bytes = 0;
   uint64_t last_load_keys = 0, last_load_expired = 0;
+  uint64_t unsupported_keys_skipped = 0, unsupported_commands_skipped = 0;
   int64_t last_save_s = 0, last_save_took_s = -1, save_takes_s = -1;
 
   // the AOF, and its compactions, which write all keys anew
@@ -171,6 +172,7 @@ struct ServerStats {
 
   // search indexes, by name
   std::vector<SearchIndexStats> indexes;
+  std::vector<std::string> missing_indexes;  // MissingIndexes::descriptions()
   // databases, by number
   struct Database {
     uint64_t keys = 0, expiring = 0, with_expiring_fields = 0;

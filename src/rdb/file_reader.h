@@ -1,6 +1,6 @@
 // Reads a dump.rdb of any server since Redis 2. The bytes are untrusted: what is wrong becomes an
-// Error that names the place. A key whose type this server does not have is an error too, since it
-// could not be kept.
+// Error that names the place. Keys of unsupported types are skipped and counted, and the caller
+// decides whether the file is of use without them.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,10 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "keyspace/keyspace.h"
+#include "rdb/foreign_indexes.h"
 #include "rdb/origin.h"
 #include "rdb/reader.h"
+#include "rdb/unsupported_keys.h"
 
 namespace cobnut::rdb {
 
@@ -41,12 +43,14 @@ struct FileKey {
 };
 
 struct FileInfo {
-  uint64_t keys = 0;
+  uint64_t keys = 0;  // without the unsupported ones
+  UnsupportedKeys unsupported;
   size_t bytes = 0;                    // how much of the file was read
   uint64_t used_memory = 0;            // what the writing server used; 0: the file does not say
   std::vector<std::string> libraries;  // the code of each function library
   std::map<std::string, std::string, std::less<>> side_fields;  // by what follows kSideAuxPrefix
   std::set<std::string> skipped_modules;  // module types whose auxiliary data were left out
+  std::vector<ForeignIndex> foreign_indexes;
   bool is_of_valkey = false;
   Origin origin;
 };
@@ -62,5 +66,8 @@ enum class Follows : uint8_t {
 Result<FileInfo> read_file(FileInput& file, const ReadKey& key,
                            const std::function<void(const FileInfo&)>& progress = {},
                            Follows follows = Follows::kNothing);
+
+// Returns what the file says before its first key.
+Result<FileInfo> read_head(FileInput& file);
 
 }  // namespace cobnut::rdb

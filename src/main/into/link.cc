@@ -1,13 +1,10 @@
 #include "main/into/link.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cobnut::into {
 namespace {
-
-// The payload of DUMP has no limit. CLUSTER SLOTS is the deepest reply.
-constexpr ReplyLimits kAnswerLimits{
-    .bulk_bytes_max = size_t{1} << 40, .elements_max = 1 << 24, .depth_max = 8};
 
 Answer answer_of(const ParsedReply& reply) {
   Answer answer{reply.kind, std::string(reply.text), reply.integer};
@@ -32,7 +29,7 @@ std::optional<std::vector<Answer>> Link::read_answers(size_t count) {
   if (!flush()) return std::nullopt;
   std::vector<Answer> answers;
   while (answers.size() < count) {
-    const std::optional<ParsedReply> reply = read_reply(kAnswerLimits);
+    const std::optional<ParsedReply> reply = read_reply(limits);
     if (!reply) return std::nullopt;
     answers.push_back(answer_of(*reply));
   }
@@ -43,6 +40,36 @@ std::optional<Answer> Link::call(const Words& words) {
   add(words);
   std::optional<std::vector<Answer>> answers = read_answers(1);
   return answers ? std::optional(std::move(answers->front())) : std::nullopt;
+}
+
+Result<std::shared_ptr<const TlsContext>> tls_of(const TargetUrl& url, const Options& options) {
+  if (!url.has_tls) return std::shared_ptr<const TlsContext>();
+  if (options.tls_ca_cert_file.empty() && options.tls_ca_cert_dir.empty())
+    return Error{"rediss:// needs --tls-ca-cert-file, the authority of the server's certificate"};
+  TlsSettings settings;
+  settings.server = {"tls-", options.tls_cert_file, options.tls_key_file,
+                     options.tls_key_file_pass};
+  settings.client = settings.server;
+  if (!options.tls_client_cert_file.empty()) {
+    settings.client = {"tls-client-", options.tls_client_cert_file, options.tls_client_key_file,
+                       options.tls_client_key_file_pass};
+  }
+  settings.ca_file = options.tls_ca_cert_file;
+  settings.ca_directory = options.tls_ca_cert_dir;
+  settings.only_connects = true;
+  return TlsContext::make(settings);
+}
+
+Fields fields_of(Bytes text, char separator, char equals) {
+  Fields fields;
+  while (!text.empty()) {
+    Bytes part = text.substr(0, text.find(separator));
+    text.remove_prefix(std::min(part.size() + 1, text.size()));
+    if (part.ends_with('\r')) part.remove_suffix(1);
+    if (const size_t at = part.find(equals); at != Bytes::npos)
+      fields.emplace(part.substr(0, at), part.substr(at + 1));
+  }
+  return fields;
 }
 
 }  // namespace cobnut::into
