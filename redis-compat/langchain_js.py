@@ -1,18 +1,19 @@
-"""LangChain.js adds documents right after restarts and failovers, while the server still rebuilds its index.
+"""LangChain.js adds documents right after restarts, failovers and migrations, while the server still builds its index.
 
 Its RedisVectorStore numbers new keys from the `num_docs` of FT.INFO. A wrong count makes it overwrite documents.
 """
 from __future__ import annotations
 
 import contextlib
+import functools
 import pathlib
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import suite
-from tests.harness import HOST
+from tests.harness import HOST, programs, redisearch, until
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.server import Server
 
@@ -88,9 +89,54 @@ def through_failovers(program: Application, binary: str) -> None:
             group.finish()
 
 
+def print_indexes(binary: str, server: Server) -> bytes:
+    words = [binary, "--check-redis", f"redis://{server.address}", "--print-indexes"]
+    return subprocess.run(words, capture_output=True, check=True).stdout
+
+
+def fill_redis(program: Application, binary: str, old: Server) -> bytes:
+    """Returns the commands of its index. Without RediSearch, a Cobnut stands in for the module."""
+    if redisearch.flags():
+        program.order("add", old, FIRST_DOCUMENTS, "the first documents")
+        return print_indexes(binary, old)
+    with Server(binary, name="stand-in") as stand_in:
+        program.order("add", stand_in, FIRST_DOCUMENTS, "the first documents")
+        stand_in.order("MIGRATE", HOST, old.port, "", 0, PATIENT_MS, "KEYS", *stand_in.ask("KEYS", "*"))
+        return print_indexes(binary, stand_in)
+
+
+def through_migration(program: Application, binary: str, creates_indexes: bool) -> None:
+    """These are the steps of docs/start/migrate.md without downtime, but nobody waits for the index."""
+    old_flags = ["--save", "", "--repl-diskless-sync-delay", "0", *redisearch.flags()]
+    with Server(programs.redis_server(), old_flags, name="old") as old:
+        indexes = fill_redis(program, binary, old)
+        with Server(binary, ["--appendonly", "yes", "--replicaof", HOST, old.port], name="new") as new:
+            until("the replica has synced", lambda: new.info("replication")["master_link_status"] == "up")
+            if creates_indexes:
+                new.order("CONFIG", "SET", "replica-read-only", "no")
+                subprocess.run(["redis-cli", "-p", str(new.port)], input=indexes, capture_output=True, check=True)
+            new.order("REPLICAOF", "NO", "ONE")
+            assert new.ask("FT._LIST") == [INDEX.encode()] * creates_indexes
+            program.order("add", new, DOCUMENTS_PER_ROUND, "the migration")
+            new.terminate()
+            new.flags = ["--appendonly", "yes"]
+            new.start()
+            new.connect().close()
+            program.order("add", new, DOCUMENTS_PER_ROUND, "the restart")
+            program.order("search", new, DOCUMENTS_PER_ROUND, "the last search")
+
+
+RUNS: dict[str, Callable[[Application, str], None]] = {
+    f"{ROUNDS} restarts": through_restarts,
+    f"{ROUNDS} failovers": through_failovers,
+    "a migration with the printed index": functools.partial(through_migration, creates_indexes=True),
+    "a migration without the index": functools.partial(through_migration, creates_indexes=False),
+}
+
+
 def run_tests(outcome: suite.Outcome, folder: pathlib.Path, binary: str) -> None:
-    for events, run in (("restarts", through_restarts), ("failovers", through_failovers)):
-        test = f"adds documents right after {ROUNDS} {events}, and loses none"
+    for events, run in RUNS.items():
+        test = f"adds documents right after {events}, and loses none"
         started = time.monotonic()
         try:
             with application(folder) as program:

@@ -35,6 +35,7 @@ Value value_of(const T& value) {
 }
 
 std::span<const Metric> replication_rows();  // the section "Replication" of INFO
+std::span<const Metric> search_rows();       // the section "Search"
 std::span<const Metric> settings_metrics();  // a part of the section "Server"
 std::span<const Metric> tier_metrics();      // the section "Tier"
 std::span<const Metric> failover_metrics();  // the section "Failover"

@@ -52,13 +52,6 @@ int64_t loading_seconds_left(const Stats& stats) {
   return static_cast<int64_t>(static_cast<double>(took_s) * left);
 }
 
-template <uint64_t SearchIndexStats::*kField>
-Value of_indexes(const Stats& stats) {
-  uint64_t sum = 0;
-  for (const SearchIndexStats& index : stats.indexes) sum += index.*kField;
-  return sum;
-}
-
 const Metric kMetricTable[] = {
     // -- Server
     {"Server", "redis_version", kInfo, [](const Stats&) -> Value { return redis_version(); },
@@ -563,24 +556,6 @@ const Metric kMetricTable[] = {
      "equal on nodes with the same map definitions, in any order; empty: there is no map"},
     {"Maps", "maps_differ_from_master", kGauge, flag<&Stats::maps_differ_from_master>,
      "1: this replica has other maps than its master, so a failover changes how keys behave"},
-    // -- Search
-    {"Search", "search_number_of_indexes", kGauge,
-     [](const Stats& f) -> Value { return uint64_t{f.indexes.size()}; }, "search indexes"},
-    {"Search", "search_documents", kGauge, of_indexes<&SearchIndexStats::documents>,
-     "documents in all indexes"},
-    {"Search", "search_used_memory_indexes", kGauge, of_indexes<&SearchIndexStats::bytes>,
-     "the part of used_memory that indexes and their queues take"},
-    {"Search", "search_errors_indexing_failures", kGauge, of_indexes<&SearchIndexStats::failures>,
-     "writes that the current indexes skipped because of a bad value"},
-    {"Search", "search_queue_bytes", kGauge, of_indexes<&SearchIndexStats::queue_bytes>,
-     "bytes of changes that wait to be indexed"},
-    {"Search", "search_tail_vectors", kGauge, of_indexes<&SearchIndexStats::tail_vectors>,
-     "vectors that queries scan, because they are not in their graph yet"},
-    {"Search", "search_backfills", kGauge, of_indexes<&SearchIndexStats::backfilling>,
-     "indexes that still read the existing keys"},
-    {"Search", "search_missing_indexes", kGauge,
-     [](const Stats& f) -> Value { return uint64_t{f.missing_indexes.size()}; },
-     "indexes of Redis or Valkey that were not imported, and that nobody has created here"},
 };
 
 }  // namespace
@@ -599,6 +574,7 @@ std::span<const Metric> metric_table() {
     insert(std::ranges::find(rows, "Stats", &Metric::section), archive_metrics());
     insert(std::ranges::find(rows, "CPU", &Metric::section), metric_rows::replication_rows());
     insert(std::ranges::find(rows, "Maps", &Metric::section), failover_metrics());
+    insert(rows.end(), search_rows());
     insert(rows.end(), tier_metrics());
     return rows;
   }();

@@ -48,6 +48,32 @@ def test_alter(fixture: SearchFixture) -> None:
     assert found(client, "@rank:[0 inf]") == found(node.restart(node.kill), "@rank:[0 inf]", "live") == keys[1:]
 
 
+def test_alter_without_scan(fixture: SearchFixture) -> None:
+    """with SKIPINITIALSCAN, only later writes index the new fields, also if they overtake the backfill"""
+    node = fixture.logged()
+    keys = fill(client := fixture.connect(node), 500)
+    run(client, lines("HSET d:0 n many; FT.CREATE i PREFIX 1 d: SCHEMA tag TAG"))
+    await_indexed(client)
+    run(client, lines("MULTI; FT.ALTER i SKIPINITIALSCAN SCHEMA ADD n NUMERIC; HSET d:1 n 1; DEL d:499; "
+                      "CONFIG SET maxmemory 1; EXEC"))
+    assert index_info(client)["num_docs"] == 499
+    client.ok("CONFIG SET maxmemory 0")
+    run(client, lines("HSET d:2 n 2; HSET d:499 n 3"))
+    assert found(client, "@n:[0 inf]") == ["d:1", "d:2", "d:499"] and found(client) == keys
+    assert found(node.restart(node.kill), "@n:[0 inf]") == keys[1:]
+
+
+def test_alter_without_any_scan(fixture: SearchFixture) -> None:
+    """the keys that FT.CREATE has skipped stay out after FT.ALTER SKIPINITIALSCAN, and DD spares them"""
+    client = fixture.connect(fixture.logged())
+    fill(client, 50)
+    run(client, lines("FT.CREATE i SKIPINITIALSCAN SCHEMA tag TAG; HSET d:1 tag a; "
+                      "FT.ALTER i SKIPINITIALSCAN SCHEMA ADD n NUMERIC; HSET d:2 tag a"))
+    assert found(client, "@n:[0 inf]") == ["d:2"] and found(client) == ["d:1", "d:2"]
+    client.ok("FT._ALTERIFNX i SKIPINITIALSCAN SCHEMA ADD n NUMERIC", "FT.DROPINDEX i DD")
+    assert client.call("DBSIZE") == 48
+
+
 @smoke
 def test_databases(fixture: SearchFixture) -> None:
     """only database 0 has indexes; a start keeps the index that was made after a flush, and MAP.CLEAR keeps it too"""

@@ -10,11 +10,11 @@ from tests.harness.runner import positive, tests_in, with_seeds
 from tests.harness.suites import SANITIZERS
 
 from . import (aggregations, caches, clients, close_vectors, clusters, compatibility, definitions, growth, limits,
-               model, profiles, query_memory, rebuilds, scores, search_box, texts)
+               migrations, model, profiles, query_memory, rebuilds, scores, search_box, texts)
 from .fixture import SearchFixture
 
 SCENARIOS = tests_in(clusters, model, limits, clients, caches, definitions, aggregations, query_memory, compatibility,
-                     close_vectors, texts, growth, scores, profiles, search_box, rebuilds)
+                     close_vectors, texts, growth, scores, profiles, search_box, rebuilds, migrations)
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=12, sanitizers=SANITIZERS,
               long_options="--rounds 30 --laps 5 --writes 2000")
 

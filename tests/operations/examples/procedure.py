@@ -13,6 +13,7 @@ from tests.harness.sentinel import write_file
 from .terminal import Terminal
 
 BACKUP, MIGRATE = "docs/operating/backup.md", "docs/start/migrate.md"
+SETUPS = "docs/start/migrate-setups.md"
 REPLICAS, UPGRADING = "docs/cluster/replicas.md", "docs/operating/upgrading.md"
 COMMAND = re.compile(r".*\n(?: .*\n)*")  # its further lines are indented
 SERVICE_CALL = "\1"

@@ -8,7 +8,7 @@ from tests.harness.marks import long
 from tests.harness.sentinel import (GROUP, PATIENT_MS, QUORUM, SENTINELS, follows, hasten, master_known_to,
                                     priorities_known_to, supervise)
 
-from .procedure import BACKUP, MIGRATE, REPLICAS, Operator, blocks_of, start_server
+from .procedure import BACKUP, REPLICAS, SETUPS, Operator, blocks_of, start_server
 from .restores import WITH_AOF, back_up, restore
 from .writer import Writer
 
@@ -86,7 +86,7 @@ class Site:
 
 def test_migration_under_sentinel(fixture: Fixture, moves: int = 1) -> None:
     """a move from Redis to Cobnut loses no write"""
-    check, stop, forget = blocks_of(MIGRATE, "Under Sentinel")
+    check, stop, forget = blocks_of(SETUPS, "Under Sentinel")
     site = Site(fixture, programs.redis_server())
     writer = site.start_writer()
     for _ in range(moves):

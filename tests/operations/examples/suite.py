@@ -15,7 +15,7 @@ from tests.harness.needs import library, program
 from tests.harness.postgres import POSTGRES
 from tests.harness.runner import named, tests_in
 
-from . import restores, sentinels, switches
+from . import migrations, restores, sentinels, switches, trials
 from .terminal import Terminal
 
 
@@ -53,7 +53,8 @@ def tutorial(fixture: Fixture) -> None:
         assert os.listdir(source) == ["build"]
 
 
-SUITE = Suite(__doc__, named([tutorial, readme]) | tests_in(sentinels, restores, switches), jobs=4, seconds=25)
+SUITE = Suite(__doc__, named([tutorial, readme]) | tests_in(sentinels, restores, switches, migrations, trials),
+              jobs=4, seconds=25)
 
 
 def main() -> int:

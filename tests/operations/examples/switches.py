@@ -11,21 +11,25 @@ from tests.harness.sentinel import follows
 from .procedure import MIGRATE, UPGRADING, Operator, blocks_of, start_server
 from .writer import Writer
 
+# A ping between the two readings would make the offsets differ.
+NO_PINGS = ["--repl-ping-replica-period", 3600, "--repl-timeout", 7200]
+
 
 def test_migration(fixture: Fixture) -> None:
     """a move from Redis to Cobnut, the rollback, and a second move lose no write"""
-    attach, pause, promote = blocks_of(MIGRATE, "Without downtime")
+    attach, indexes, pause, promote = blocks_of(MIGRATE, "Without downtime")
     command, wait = attach.splitlines(keepends=True)
-    operator, old = Operator(fixture), start_server(fixture, programs.redis_server())
+    operator, old = Operator(fixture), start_server(fixture, programs.redis_server(), flags=NO_PINGS)
     master = old
     writer = Writer(fixture, lambda: master.port)
     writer.check(old)
     for program in (fixture.binary, programs.redis_server(), fixture.binary):
         flags = shlex.split(command.replace("6379", str(old.port)))[3:]
-        new = start_server(fixture, program, flags=flags)
+        new = start_server(fixture, program, flags=[*flags, *NO_PINGS])
         ports = {6379: old, 7000: new}
-        # In a rollback, the page adds WAIT. Redis does not count failed commands.
-        steps = pause if new.is_cobnut else re.sub(r".*commands_failed.*\n", "", pause).replace(
+        operator.follow(blocks_of(MIGRATE, "Search indexes")[0], old, ports)
+        # In a rollback, the page adds WAIT. Redis has neither of the two counts.
+        steps = indexes + pause if new.is_cobnut else re.sub(r".*must be 0\n", "", pause).replace(
             "write\n", "write\nredis-cli WAIT 1 0\n", 1)
         operator.follow(wait + steps.replace("10000", "600000") + promote, old, ports)  # a busy machine needs longer
         master = new

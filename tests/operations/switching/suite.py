@@ -7,10 +7,10 @@ import functools
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import configuration, estimates, keys, permissions, servers, unsupported, usage
+from . import configuration, estimates, indexes, keys, permissions, servers, unsupported, usage
 from .fixture import REDIS_8, VALKEY_9, SwitchingFixture
 
-SUITE = Suite(__doc__, tests_in(servers, usage, configuration, permissions, keys, estimates, unsupported),
+SUITE = Suite(__doc__, tests_in(servers, usage, configuration, permissions, keys, estimates, unsupported, indexes),
               jobs=2, seconds=60)
 
 
