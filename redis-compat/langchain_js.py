@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 
 import suite
-from tests.harness import HOST, programs, redisearch, until
+from tests.harness import HOST, redisearch, until
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.server import Server
 
@@ -108,7 +108,7 @@ def fill_redis(program: Application, binary: str, old: Server) -> bytes:
 def through_migration(program: Application, binary: str, creates_indexes: bool) -> None:
     """These are the steps of docs/start/migrate.md without downtime, but nobody waits for the index."""
     old_flags = ["--save", "", "--repl-diskless-sync-delay", "0", *redisearch.flags()]
-    with Server(programs.redis_server(), old_flags, name="old") as old:
+    with Server(redisearch.program(), old_flags, name="old") as old:
         indexes = fill_redis(program, binary, old)
         with Server(binary, ["--appendonly", "yes", "--replicaof", HOST, old.port], name="new") as new:
             until("the replica has synced", lambda: new.info("replication")["master_link_status"] == "up")

@@ -6,12 +6,11 @@ import struct
 
 from tests.harness import HOST, Client, programs, redisearch, resp, until
 from tests.harness.fixtures.http import request
-from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.fixtures.modules import ScriptedMaster
-from tests.harness.requests import lines, run, script
+from tests.harness.requests import fields_of, lines, run, script
 from tests.harness.server import Server
 
-from .fixture import SearchFixture, found, hold_backfill, index_info
+from .fixture import SearchFixture, found, hold_backfill
 
 WARNING = "search indexes of Redis or Valkey were not imported"
 ODD_INDEX = b"odd \x1b[31m'name"
@@ -71,7 +70,8 @@ def test_replica_with_foreign_indexes(fixture: SearchFixture) -> None:
     master = ScriptedMaster(fixture, "redis", redisearch.DUMP.read_bytes())
     replica = master.replica
     replica.await_log("'nuts' with the alias 'shop'")
-    second = fixture.replica(replica, NO_MAPS)
+    second = start_from(fixture, {}, "--replicaof", HOST, replica.port)
+    second.await_log(WARNING)
     master.send([*lines("FT._CREATEIFNX shapes SCHEMA area GEOSHAPE; FT._CREATEIFNX fine SCHEMA n NUMERIC"),
                  ("FT._DROPINDEXIFX", ODD_INDEX, "DD"), ("SET", "done", 1)])
     replica.await_log("'shop'; 'shapes'")
@@ -83,10 +83,9 @@ def test_replica_with_foreign_indexes(fixture: SearchFixture) -> None:
 
 
 def add_documents(client: Client, texts: list[str]) -> None:
-    """Sends the commands of addDocuments. The index is not built yet if this creates it."""
-    if resp.is_error(client.call("FT.INFO", "texts")):
-        hold_backfill(client, TEXTS)
-    count = int(index_info(client, "texts")["num_docs"])
+    """Sends the commands of addDocuments. The pipeline leaves a new index no time for its backfill."""
+    create = [TEXTS.split()] if resp.is_error(client.call("FT.INFO", "texts")) else []
+    count = int(fields_of(run(client, [*create, ("FT.INFO", "texts")])[-1])["num_docs"])
     client.ok("CONFIG SET maxmemory 0")
     store(client, texts, count)
 
@@ -98,10 +97,10 @@ def store(client: Client, texts: list[str], first: int) -> None:
 
 def test_library_after_migration(fixture: SearchFixture) -> None:
     """a library that numbers keys from num_docs overwrites none, whether it or the operator has created the index"""
-    texts = [f"text{number}" for number in range(520)]
+    texts = [f"text{number}" for number in range(3020)]
     old = fixture.add(Server(programs.redis_server(), ["--save", "", "--repl-diskless-sync-delay", 0], name="old",
                              parent=fixture.folder))
-    store(fixture.connect(old), texts[:500], 0)
+    store(fixture.connect(old), texts[:3000], 0)
     for creates_itself in (True, False):
         server = start_from(fixture, {}, "--replicaof", HOST, old.port, "--save", "3600 1")
         until("the keys have arrived", lambda: server.info("replication")["master_link_status"] == "up")
@@ -109,10 +108,10 @@ def test_library_after_migration(fixture: SearchFixture) -> None:
         client = fixture.connect(server)
         if not creates_itself:
             hold_backfill(client, TEXTS)
-        add_documents(client, texts[500:510])
+        add_documents(client, texts[3000:3010])
         server.terminate()
         server.flags = ["--threads", "2", "--maxmemory", "1"]
         server.start()
-        add_documents(client := fixture.connect(server), texts[510:])
+        add_documents(client := fixture.connect(server), texts[3010:])
         stored = run(client, [("HGET", key, "content") for key in found(client, index="texts")])
         assert sorted(map(bytes.decode, stored)) == sorted(texts)

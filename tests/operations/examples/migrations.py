@@ -5,12 +5,12 @@ import pathlib
 import re
 from collections.abc import Mapping
 
-from tests.harness import HOST, Fixture, Server, programs, redisearch
+from tests.harness import HOST, Fixture, Server, redisearch
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.requests import lines, run
 from tests.harness.sentinel import write_file
 
-from .procedure import MIGRATE, Operator, blocks_of
+from .procedure import MIGRATE, Operator, blocks_of, start_server
 from .switches import NO_PINGS
 from .writer import Writer
 
@@ -26,7 +26,7 @@ def start_old(fixture: Fixture, password: str = "") -> tuple[Server, Server]:
         server.password = password
         return fixture.add(server)
 
-    old = start(programs.redis_server(),
+    old = start(redisearch.program(),
                 ["--save", "", "--repl-diskless-sync-delay", 0, *NO_PINGS, *redisearch.flags()])
     run(fixture.connect(old), [("HSET", f"nut:{number}", "name", "cobnut") for number in range(NUTS)])
     indexer = old if redisearch.flags() else start(fixture.binary, ["--threads", 1])
@@ -52,6 +52,17 @@ def test_migration_with_restart(fixture: Fixture) -> None:
     check_index(old)
 
 
+def test_migration_of_a_replica(fixture: Fixture) -> None:
+    """the replica builds the index before the pause, and keeps it as the master"""
+    attach, create, pause, promote = blocks_of(MIGRATE, "Without downtime")
+    operator, (old, indexer) = Operator(fixture), start_old(fixture)
+    new = start_server(fixture, fixture.binary, old)
+    operator.follow(blocks_of(MIGRATE, "Search indexes")[0], old, {6379: indexer})
+    steps = attach.partition("\n")[2] + create + pause.replace("10000", "600000") + promote
+    operator.follow(steps, old, {6379: old, 7000: new})
+    check_index(new)
+
+
 def on_hosts(block: str, hosts: Mapping[str, Server]) -> str:
     """All machines of the page are this one. A busy machine needs a longer pause."""
     return re.sub(r"-h (\w+)", lambda host: f"-p {hosts[host[1]].port}", block).replace("60000", "600000")
@@ -72,7 +83,7 @@ def start_members(group: Group, configuration: str, old: Server) -> list[Member]
 
 def test_migration_to_group(fixture: Fixture) -> None:
     """a move from Redis to a group loses no write, and the index outlives the first master and a restart"""
-    configuration, save, create, pause, promote = blocks_of(MIGRATE, "To a failover group")
+    configuration, prepare, pause, promote, create = blocks_of(MIGRATE, "To a failover group")
     group = Group(fixture.binary, fixture.folder)
     group.servers, group.endings = fixture.servers, fixture.endings
     operator, (old, indexer) = Operator(fixture), start_old(fixture, PASSWORD)
@@ -81,10 +92,9 @@ def test_migration_to_group(fixture: Fixture) -> None:
     writer = Writer(fixture, lambda: ports[-1], PASSWORD)
     writer.check(old)
 
-    operator.follow(save.replace("old:", f"{HOST}:"), old, {6379: indexer})
-    for member in members:
-        operator.follow(on_hosts(create, {"a": member}), member)
-    operator.follow(on_hosts(pause + promote, {"old": old, "a": members[0]}), old)
+    hosts = {"old": old, **dict(zip("abc", members))}
+    operator.follow(on_hosts(prepare.replace("old:", f"{HOST}:") + pause + promote + create, hosts), old,
+                    {6379: indexer})
     old.await_exit()
     for member in members:
         path = pathlib.Path(member.file)

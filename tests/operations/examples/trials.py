@@ -29,7 +29,7 @@ def start_production(fixture: Fixture, more: str) -> tuple[Server, str]:
     server = AsWritten(programs.redis_server(), name="production", parent=fixture.folder, port=fixture.free_port(2))
     folder = server.folder
     file = write_file(fixture, "production/redis.conf",
-                      f"port {server.port}\nbind {HOST}\ndir {folder}\npidfile {folder}/pid\nlogfile {folder}/log\n"
+                      f"port {server.port}\nbind {HOST}\ndir {folder}\npidfile {folder}/pid\nlogfile {folder}/out\n"
                       f"unixsocket {folder}/socket\nmaxmemory 100mb\n" +
                       more.format(folder=folder, bus=server.port + 1))
     server.flags = [file]
@@ -50,7 +50,7 @@ def trial_of_page(file: str) -> list[str]:
 
 def files_of(server: Server) -> dict[str, bytes]:
     """Its own log may grow at any time."""
-    return {str(path): path.read_bytes() if path.is_file() and path.name != "log" else b""
+    return {str(path): path.read_bytes() if path.is_file() and path.name != "out" else b""
             for path in pathlib.Path(server.folder).rglob("*")}
 
 
@@ -85,11 +85,11 @@ def test_trial_of_a_cluster_node(fixture: Fixture) -> None:
     before = files_of(production)
     trial = start_trial(fixture, trial_of_page(file))
     assert trial.ask("ACL", "USERS") == [b"app", b"default"]
-    for command in ("SET key value", "ACL DELUSER app", "ACL SAVE", "SAVE"):
+    for command in ("SET key value", "ACL SETUSER app off", "ACL SAVE", "SAVE"):
         trial.order(*command.split())
     trial.terminate()
     assert files_of(production) == before and os.listdir(trial.folder) == []
-    assert "Cobnut" not in pathlib.Path(production.folder, "log").read_text(encoding="utf-8")
+    assert "Cobnut" not in pathlib.Path(production.folder, "out").read_text(encoding="utf-8")
 
     refused = subprocess.run([fixture.binary, *trial_of_page(file), "--dir", production.folder], capture_output=True,
                              text=True, check=False, timeout=60)

@@ -83,15 +83,21 @@ def test_random_indexes(fixture: SwitchingFixture) -> None:
 def test_real_redisearch(fixture: SwitchingFixture) -> None:
     """random schemas come back from RediSearch, with the aliases of its dump, and the manual's example is real"""
     needs.require(redisearch.flags(), "RediSearch", in_ci=False)
-    for seed, kind in enumerate(kind for kind in fixture.kinds() * 5 if kind.startswith("Redis")):
-        source = fixture.source(kind, redisearch.flags())
+
+    def start() -> Server:
+        return fixture.add(Server(redisearch.program(), redisearch.flags(), name=fixture.next_name(),
+                                  parent=fixture.folder))
+
+    for seed in range(10):
+        source = start()
         # Its parser takes these names of fields for options.
         names = [name for name in ODD_NAMES if name not in (b"SORTABLE", b"weight")]
         commands = random_indexes(seed, names)
         run(fixture.connect(source), [*commands, ["SAVE"]])
         check_copy(fixture, commands, source, f"{source.folder}/dump.rdb")
         source.kill()
-    source = fixture.source(flags=redisearch.flags())
+    source = start()
+    source.connect().close()
     create_indexes("".join(manual.read(redisearch.DUMP.with_name("commands.txt")).splitlines(True)[:3]), source)
     example = manual.blocks(manual.read("docs/start/migrate-indexes.md"))[0]
     assert fixture.run_check(source, "--print-indexes").stdout == example.partition("\n")[2]
