@@ -1,13 +1,14 @@
 """The trial of migrate.md changes nothing of the server whose file it reads."""
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
 import shlex
 import subprocess
 
 from tests.harness import HOST, Fixture, Server, programs, resp, until
-from tests.harness.sentinel import follows, priorities_known_to, supervise, write_file
+from tests.harness.sentinel import GROUP, follows, priorities_known_to, supervise, write_file
 
 from .procedure import MIGRATE, blocks_of, start_server
 
@@ -54,6 +55,12 @@ def files_of(server: Server) -> dict[str, bytes]:
             for path in pathlib.Path(server.folder).rglob("*")}
 
 
+def has_got_rewrite(server: Server) -> bool:
+    with contextlib.suppress(ConnectionError):  # Sentinel also closes all clients.
+        return "cmdstat_config|rewrite" in server.info("commandstats")
+    return False
+
+
 def test_trial_under_sentinel(fixture: Fixture) -> None:
     """the trial of a replica's file is no replica, and Sentinel cannot rewrite the file even through a plain start"""
     master = start_server(fixture, programs.redis_server())
@@ -69,8 +76,8 @@ def test_trial_under_sentinel(fixture: Fixture) -> None:
     sentinel = supervise(fixture, programs.redis_server(), master, {production: 100, plain: 1}, is_hasty=True)[0]
     assert trial.port not in priorities_known_to(sentinel)
     production.pause()  # Otherwise Sentinel would make it rewrite the file itself.
-    sentinel.order("SENTINEL", "FAILOVER", "cache")
-    until("Sentinel has sent CONFIG REWRITE", lambda: "cmdstat_config|rewrite" in plain.info("commandstats"))
+    until("Sentinel begins a failover", lambda: sentinel.ask("SENTINEL", "FAILOVER", GROUP) == b"OK")
+    until("Sentinel has sent CONFIG REWRITE", lambda: has_got_rewrite(plain))
     assert files_of(production) == before and "neither rewrite nor reload" in plain.log()
 
 

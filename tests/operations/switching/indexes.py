@@ -190,6 +190,16 @@ def test_valkey_search(fixture: SwitchingFixture) -> None:
     assert not report.findings(TITLE, "obstacle") + report.findings(TITLE, "not checked"), report.output
 
 
+def test_indexes_of_other_databases(fixture: SwitchingFixture) -> None:
+    """Valkey's indexes outside of database 0 are an obstacle"""
+    text = b"server_name:valkey\r\nredis_version:7.2.4\r\nrole:master\r\ndb3:keys=1,expires=0\r\n"
+    replies = {"INFO": b"$%d\r\n%s\r\n" % (len(text), text), "SELECT 0": encoded("OK"), "SELECT 3": encoded("OK"),
+               "FT._LIST": encoded(["i"])}
+    with fixture.scripted(replies) as url:
+        run_of_check = fixture.run_check(url, "--print-indexes")
+    assert run_of_check.returncode == 1 and "Database 3 has indexes" in run_of_check.stderr, run_of_check
+
+
 def test_indexes_without_command(fixture: SwitchingFixture) -> None:
     """a refusal, a strange reply or a FILTER that Cobnut lacks gives no command, and is never fine"""
     report = check_mock(fixture, {"a": resp.Error("NOPERM no permissions"), "b": 5, "c": ["attributes", [[], [1]]],
