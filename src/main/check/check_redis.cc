@@ -32,6 +32,7 @@ Status check_all(const CheckFlags& flags, const CommandTable& commands, Source& 
     RETURN_IF_ERROR(check_options(source, flags, commands, report));
   }
   RETURN_IF_ERROR(check_keys(source, flags, report));
+  if (source.is_file()) RETURN_IF_ERROR(check_functions(source, commands, report));
   return check_indexes(source, report);
 }
 
@@ -52,7 +53,8 @@ Status fill_report(const CommandLine& line, const CommandTable& commands, Report
 std::string output_of(Report& report, Output output) {
   if (output == Output::kText) return report.text();
   if (output == Output::kJson) return report.json();
-  fputs(report.warnings().c_str(), stderr);
+  const std::string warnings = report.warnings();
+  fputs((warnings + report.section("Permissions").script()).c_str(), stderr);
   return report.section(output == Output::kConfig ? "Options" : "Indexes").script();
 }
 
