@@ -52,6 +52,8 @@ Result<search::Definition> definition_of(const SourceIndex& index, Names names =
       search::parse_create(std::vector<Bytes>(words.begin(), words.end()));
   RETURN_IF_ERROR(definition);
   RETURN_IF_ERROR(search::Extractor::make(*definition));
+  if (definition->fields.size() != index.fields.size())
+    return Error{"its options would read as other fields"};
   return definition;
 }
 

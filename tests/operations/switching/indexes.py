@@ -15,11 +15,12 @@ TITLE = "Indexes"
 ODD_NAMES = [b"two words", b'"quoted"', b"it's", b"back\\slash", b"\x1b[31mred", b"$(reboot)", b"`id`", b"caf\xc3\xa9",
              b"SCHEMA", b"SORTABLE", b"weight", b"TEXT", b"skipinitialscan", b"#", b"type"]
 BINARY_NAMES = [b"line\r\nFLUSHALL", b"zero\0byte", b"\xff\xfe"]
-FIELD_OPTIONS = {"TEXT": ["WEIGHT 2.5", "NOSTEM", "WITHSUFFIXTRIE", "INDEXEMPTY", "INDEXMISSING", "SORTABLE"],
-                 "TAG": ["SEPARATOR ;", "CASESENSITIVE", "INDEXMISSING", "SORTABLE UNF"],
-                 "NUMERIC": ["SORTABLE", "NOINDEX"], "GEO": [],
-                 "VECTOR FLAT 6 TYPE FLOAT16 DIM 3 DISTANCE_METRIC IP": ["INDEXMISSING"],
-                 "VECTOR HNSW 10 TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE M 20 EF_CONSTRUCTION 90": []}
+FIELD_OPTIONS: dict[str, list[str]] = {
+    "TEXT": ["WEIGHT 2.5", "NOSTEM", "WITHSUFFIXTRIE", "INDEXEMPTY", "INDEXMISSING", "SORTABLE"],
+    "TAG": ["SEPARATOR ;", "CASESENSITIVE", "INDEXMISSING", "SORTABLE UNF"],
+    "NUMERIC": ["SORTABLE", "NOINDEX"], "GEO": [],
+    "VECTOR FLAT 6 TYPE FLOAT16 DIM 3 DISTANCE_METRIC IP": ["INDEXMISSING"],
+    "VECTOR HNSW 10 TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE M 20 EF_CONSTRUCTION 90": []}
 INDEX_OPTIONS = ["FILTER @__key!='x'", "LANGUAGE german", "LANGUAGE_FIELD lang", "SCORE 0.5", "SCORE_FIELD rank",
                  "NOHL", "NOFREQS", "MAXTEXTFIELDS", "STOPWORDS 2 foo bar"]
 
@@ -114,8 +115,8 @@ def encoded(reply: object) -> bytes:
 def check_mock(fixture: SwitchingFixture, infos: Mapping[str, object],
                more: Mapping[str, object] | None = None) -> Report:
     """Checks a server with these replies of FT.INFO, by the names of its indexes."""
-    replies = {"SELECT 0": "OK", "FT._LIST": list(infos), **{f"FT.INFO {name}": info for name, info in infos.items()},
-               **(more or {})}
+    replies: dict[str, object] = {"SELECT 0": "OK", "FT._LIST": list(infos), **(more or {})}
+    replies.update((f"FT.INFO {name}", reply) for name, reply in infos.items())
     with fixture.scripted({request: encoded(reply) for request, reply in replies.items()}) as url:
         report = fixture.check(url)
     with fixture.running() as server:
