@@ -6,14 +6,13 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "main/check/node.h"
 #include "search/document/extractor.h"
 #include "search/schema/create.h"
 #include "search/text/synonyms.h"
 
 namespace cobnut::check {
 namespace {
-
-using into::Words;
 
 // What an index loses with an option that Cobnut refuses.
 struct Loss {

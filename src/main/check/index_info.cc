@@ -8,14 +8,13 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/option_table.h"
+#include "main/check/node.h"
 #include "search/schema/arg_reader.h"
 #include "search/schema/keywords.h"
 
 namespace cobnut::check {
 namespace {
 
-using into::Answer;
-using into::Words;
 using search::find_name;
 
 // These entries of a field say nothing that FT.CREATE needs.
@@ -47,7 +46,7 @@ Words texts_of(const Answer& array) {
   return texts;
 }
 
-Words counted(Bytes keyword, Words list) {
+Words with_count(Bytes keyword, Words list) {
   list.insert(list.begin(), {std::string(keyword), to_text(list.size())});
   return list;
 }
@@ -144,7 +143,7 @@ Words vector_options(FieldEntries& entries, const std::string& name, SourceIndex
     index.add(Kind::kNote, "loses " + join(lost, " and ") + " of " + shown_name(name) +
                                ". Cobnut chooses by itself how to store vectors.");
   }
-  if (!algorithm.empty()) return counted(algorithm, options);
+  if (!algorithm.empty()) return with_count(algorithm, options);
   index.add(Kind::kNotChecked,
             "has the vector field " + shown_name(name) + ", whose options FT.INFO does not show.");
   return {};
@@ -194,7 +193,7 @@ void read_definition(const Answer& definition, SourceIndex& index) {
   add("ON", to_upper(text("key_type")));
   const Words prefixes = texts_of(value_of(definition, "prefixes"));
   if (!prefixes.empty() && prefixes != Words{""})
-    index.options.push_back(counted("PREFIX", prefixes));
+    index.options.push_back(with_count("PREFIX", prefixes));
   add("FILTER", text("filter"));
   add("LANGUAGE", text("default_language"), "english");
   add("LANGUAGE_FIELD", text("language_field"));
@@ -210,7 +209,8 @@ void read_stop_words(const Answer& list, SourceIndex& index) {
   Words words = texts_of(list), usual = search::StopWords().words();
   std::ranges::sort(words);
   std::ranges::sort(usual);
-  if (!index.is_of_valkey || words != usual) index.options.push_back(counted("STOPWORDS", words));
+  if (!index.is_of_valkey || words != usual)
+    index.options.push_back(with_count("STOPWORDS", words));
 }
 
 void read_valkey_options(const Answer& info, SourceIndex& index) {
