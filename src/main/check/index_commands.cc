@@ -6,14 +6,13 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "main/check/node.h"
 #include "search/document/extractor.h"
 #include "search/schema/create.h"
 #include "search/text/synonyms.h"
 
 namespace cobnut::check {
 namespace {
-
-using into::Words;
 
 // What an index loses with an option that Cobnut refuses.
 struct Loss {
@@ -52,6 +51,8 @@ Result<search::Definition> definition_of(const SourceIndex& index, Names names =
       search::parse_create(std::vector<Bytes>(words.begin(), words.end()));
   RETURN_IF_ERROR(definition);
   RETURN_IF_ERROR(search::Extractor::make(*definition));
+  if (definition->fields.size() != index.fields.size())
+    return Error{"its options would read as other fields"};
   return definition;
 }
 
