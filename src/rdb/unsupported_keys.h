@@ -21,7 +21,7 @@ class UnsupportedKeys {
  public:
   static constexpr size_t kTypesMax = 64;  // Further types are counted together, as kOtherTypes.
   static constexpr size_t kExamplesMax = 3;
-  static constexpr size_t kNameBytesMax = 256;  // of an example, or of a type
+  static constexpr size_t kNameBytesMax = 256;  // Longer names of keys and types are cut.
   static constexpr char kOtherTypes[] = "other types";
 
   struct Example {

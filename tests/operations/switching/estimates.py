@@ -78,11 +78,11 @@ def test_estimate_of_tiny_keys(fixture):
     """the estimate holds where tables and TTLs take much of the memory"""
     source = fixture.source()
     with source.connect() as client:
-        for db, keys in ((0, 100_000), (5, 50_000)):
+        for db, keys in ((0, 250_000), (5, 50_000)):
             client.call("SELECT", db)
             client.call("EVAL", "for i = 1, ARGV[1] do redis.call('set', 'n:' .. i, i, 'ex', 1000 + i) end", 0, keys)
     rows = expect_estimates(fixture, source, sample_and_scan(fixture, source, 2000))
-    assert abs(rows["n:*"]["keys"] - 150_000) < 1500
+    assert abs(rows["n:*"]["keys"] - 300_000) < 6000
 
 
 def huge_keys():

@@ -38,7 +38,7 @@ struct SampledKey {
 class KeySample {
  public:
   static constexpr size_t kKeysMax = 100'000;
-  static constexpr size_t kTextBytesMax = 16 << 20;  // of all names and bodies
+  static constexpr size_t kTextBytesMax = 16 << 20;  // All names and bodies count.
 
   explicit KeySample(size_t keys_max = kKeysMax) : keys_max_(keys_max) {}
 

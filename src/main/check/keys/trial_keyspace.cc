@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <memory>
+#include <random>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
+#include "base/hash.h"
 #include "base/numbers.h"
 #include "compression/trainer.h"
 #include "config/shard_count.h"
@@ -21,6 +24,19 @@ namespace cobnut::check {
 namespace {
 
 LargeAllocator& default_allocator() { return large_allocator(AllocatorKind::kPooled); }
+
+// Returns a hash tag for each slot below `slots`.
+std::vector<std::string> tags_of_first_slots(uint32_t slots) {
+  std::vector<std::string> tags(slots);
+  for (uint32_t number = 0, found = 0; found < slots; number++) {
+    std::string tag = "{" + std::to_string(number) + "}";
+    const uint32_t slot = key_slot(tag);
+    if (slot >= slots || !tags[slot].empty()) continue;
+    tags[slot] = std::move(tag);
+    found++;
+  }
+  return tags;
+}
 
 }  // namespace
 
@@ -91,8 +107,8 @@ size_t TrialKeyspace::compress(double factor) {
   return beyond(compression::bytes_of_dictionaries(), before);
 }
 
-// It fills one shard with dummy keys. A table's memory for each key repeats with every doubling, so
-// a large shard is halved until it is cheap to fill.
+// It fills one shard with dummy keys, and multiplies. A large shard is halved, with its slots, until
+// it is cheap to fill.
 double measure_tables(std::span<const DatabaseSize> databases,
                       std::span<const int64_t> expiry_times) {
   constexpr int64_t kDummyKeysMax = 1 << 16;
@@ -100,15 +116,18 @@ double measure_tables(std::span<const DatabaseSize> databases,
   auto parts = static_cast<int64_t>(shard_count(Options(), available_cpus()));
   while (count_keys(databases) / parts > kDummyKeysMax) parts *= 2;
   const size_t tables = std::clamp<size_t>(databases.size(), 1, kDatabasesMax);
+  const auto slots = static_cast<uint32_t>(std::max<int64_t>(kSlots / parts, 1));
+  const std::vector<std::string> tags = tags_of_first_slots(slots);
+  std::mt19937 random;
   PagePool pages;
-  Keyspace shard(0, kSlots, static_cast<int>(tables), pages, default_allocator(), wall_clock_ms());
+  Keyspace shard(0, slots, static_cast<int>(tables), pages, default_allocator(), wall_clock_ms());
   shard.set_time(timestamp_now(monotonic_clock_ms()));
   size_t made = 0;
   for (size_t i = 0; i < databases.size(); i++) {
     const DatabaseSize& database = databases[i];
     for (int64_t key = 0; key < (database.keys + parts / 2) / parts; key++, made++) {
       const bool expires = key < database.expiring / parts && !expiry_times.empty();
-      const std::string name = std::to_string(made);
+      const std::string name = tags[random() % slots] + std::to_string(made);
       shard.put(static_cast<int>(i % tables), Key(Bytes(name)), Found(), integer_value(0),
                 expires ? expiry_times[made % expiry_times.size()] : kNoExpiry, Event::kNone);
     }
