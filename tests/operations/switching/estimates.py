@@ -3,40 +3,44 @@ import os
 import random
 import shutil
 import subprocess
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from tests.harness import WAIT_SECONDS, Server, within
 from tests.harness.marks import long
 from tests.harness.needs import python_with
 
-from .fixture import REDIS_7
+from .fixture import REDIS_7, Report, SwitchingFixture
 
 TOLERANCE = 0.15
+Rows = dict[str, dict[str, Any]]  # by their prefix
 
 
-def fill(server, requests):
-    requests = list(requests)
+def fill(server: Server, commands: Iterable[Sequence[object]]) -> None:
+    requests = list(commands)
     with server.connect() as client:
         for at in range(0, len(requests), 200):
             errors = [reply for reply in client.call_all(requests[at:at + 200]) if isinstance(reply, str)]
             assert not errors, errors[0]
 
 
-def rows_of(report):
+def rows_of(report: Report) -> Rows:
     return {row["prefix"]: row for row in report.table("Keys", "memory")}
 
 
-def save(source):
+def save(source: Server) -> str:
     source.order("SAVE")
     return os.path.join(source.folder, "dump.rdb")
 
 
-def expect_import(fixture, dump, estimates, flags=()):
+def expect_import(fixture: SwitchingFixture, dump: str, estimates: Mapping[str, int],
+                  flags: Sequence[object] = ()) -> None:
     """Loads the dump with the default number of threads, as the check assumes. Hashes shrink in the background."""
     server = Server(fixture.binary, ["--save", "", *flags], name=fixture.next_name(), parent=fixture.folder)
     shutil.copy(dump, os.path.join(server.folder, "dump.rdb"))
     fixture.add(server)
 
-    def errors():
+    def errors() -> dict[str, float]:
         used = int(server.info("memory")["used_memory"])
         return {name: round(estimate / used - 1, 3) for name, estimate in estimates.items()}
 
@@ -45,7 +49,7 @@ def expect_import(fixture, dump, estimates, flags=()):
     server.stop()
 
 
-def expect_estimates(fixture, source, reports):
+def expect_estimates(fixture: SwitchingFixture, source: Server, reports: Mapping[str, Report]) -> Rows:
     """Returns the rows of the first report."""
     dump = save(source)
     rows = {name: rows_of(report) for name, report in {**reports, "dump": fixture.check(dump)}.items()}
@@ -56,12 +60,12 @@ def expect_estimates(fixture, source, reports):
     return first
 
 
-def sample_and_scan(fixture, source, sample):
+def sample_and_scan(fixture: SwitchingFixture, source: Server, sample: int) -> dict[str, Report]:
     return {"scan": fixture.check(source, "--full-scan", "--rate", 1_000_000),
             "sample": fixture.check(source, "--sample", sample, "--rate", 1_000_000)}
 
 
-def test_estimate_of_libraries(fixture):
+def test_estimate_of_libraries(fixture: SwitchingFixture) -> None:
     """the estimate holds for the data of django-redis, RQ and redis-py, with and without compression"""
     python = python_with("django", "django_redis", "rq", "redis")
     for kind in fixture.kinds():
@@ -74,7 +78,7 @@ def test_estimate_of_libraries(fixture):
         assert rows[":1:page.*"]["compressed"] < 0.5 * rows[":1:page.*"]["cobnut"]
 
 
-def test_estimate_of_tiny_keys(fixture):
+def test_estimate_of_tiny_keys(fixture: SwitchingFixture) -> None:
     """the estimate holds where tables and TTLs take much of the memory"""
     source = fixture.source()
     with source.connect() as client:
@@ -85,7 +89,7 @@ def test_estimate_of_tiny_keys(fixture):
     assert abs(rows["n:*"]["keys"] - 300_000) < 6000
 
 
-def huge_keys():
+def huge_keys() -> Iterator[Sequence[object]]:
     chance = random.Random(1)
     yield "SET", "blob", chance.randbytes(3 << 20)
     for batch in range(600):
@@ -98,7 +102,7 @@ def huge_keys():
             yield "XADD", "stream", "*", "member", member, "text", f"{chance.getrandbits(320):x}"
 
 
-def test_estimate_of_huge_keys(fixture):
+def test_estimate_of_huge_keys(fixture: SwitchingFixture) -> None:
     """a huge key of each type is estimated from some of its elements, and never dumped"""
     for kind in fixture.kinds():
         source = fixture.source(kind)
@@ -111,7 +115,7 @@ def test_estimate_of_huge_keys(fixture):
         assert set(rows) == {"blob", "list", "set", "hash", "zset", "stream", "(total)"}
 
 
-def test_estimate_with_refusals(fixture):
+def test_estimate_with_refusals(fixture: SwitchingFixture) -> None:
     """without DUMP, MEMORY USAGE or SCAN the check says so, and its fallback still holds"""
     chance = random.Random(1)
     source = fixture.source(REDIS_7)
@@ -131,7 +135,7 @@ def test_estimate_with_refusals(fixture):
 
 
 @long
-def test_estimate_of_large_values(fixture):
+def test_estimate_of_large_values(fixture: SwitchingFixture) -> None:
     """the estimate holds if only a small part of the values fits into the check's memory"""
     chance = random.Random(1)
     words = [f"{chance.getrandbits(32):x}" for _ in range(2000)]

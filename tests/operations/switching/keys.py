@@ -10,13 +10,13 @@ from tests.harness import until
 from tests.harness.marks import long, unsanitized
 
 from .estimates import expect_import, fill, rows_of, save
-from .fixture import REDIS_7, REDIS_8
+from .fixture import REDIS_7, REDIS_8, Report, SwitchingFixture
 from .unsupported import DUMP, SKIP, dump_bytes, master_with_unsupported_keys, without_checksum
 
 DEBUG = ["--enable-debug-command", "yes"]
 
 
-def expect_unsupported_keys(report):
+def expect_unsupported_keys(report: Report) -> None:
     assert report.status == 1
     report.expect("Keys", "obstacle", "vectorset of 2 keys", "vectors:a", "vectors:b")
     report.expect("Keys", "obstacle", "array of 3 keys", "array:ring", "in database 3")
@@ -24,12 +24,12 @@ def expect_unsupported_keys(report):
     assert rows_of(report)["(total)"]["keys"] == 3
 
 
-def test_keys_unsupported(fixture):
+def test_keys_unsupported(fixture: SwitchingFixture) -> None:
     """the check names the unsupported types of all databases"""
     expect_unsupported_keys(fixture.check(master_with_unsupported_keys(fixture)))
 
 
-def test_dump_unsupported(fixture):
+def test_dump_unsupported(fixture: SwitchingFixture) -> None:
     """the check names the unsupported types of a dump, and tries its functions"""
     report = fixture.check(DUMP)
     expect_unsupported_keys(report)
@@ -37,7 +37,7 @@ def test_dump_unsupported(fixture):
     assert fixture.run_check(DUMP, "--sample", 10).returncode == 2
 
 
-def test_dump_damaged(fixture):
+def test_dump_damaged(fixture: SwitchingFixture) -> None:
     """a damaged or foreign file ends the check with the cause"""
     dump = dump_bytes()
     for content, cause in ((b"", "not an RDB file"), (b"port 6379\n" * 10, "not an RDB file"),
@@ -53,7 +53,7 @@ def test_dump_damaged(fixture):
 
 
 @unsanitized
-def test_dump_bounded_memory(fixture):
+def test_dump_bounded_memory(fixture: SwitchingFixture) -> None:
     """the check of a dump needs less memory than its largest key"""
     source = fixture.source(REDIS_7, ["--rdbcompression", "no"])
     source.ask("EVAL", "for i = 1, 120000 do redis.call('rpush', 'queue', string.rep('x', 1000)) end", 0)
@@ -64,7 +64,7 @@ def test_dump_bounded_memory(fixture):
     assert peak_kib < 60_000, peak_kib
 
 
-def test_keys_sample_admits_limits(fixture):
+def test_keys_sample_admits_limits(fixture: SwitchingFixture) -> None:
     """a sample never calls the types fine, and notices that it has missed a huge key"""
     for kind in fixture.kinds():
         source = fixture.source(kind, DEBUG)
@@ -84,7 +84,7 @@ def test_keys_sample_admits_limits(fixture):
         scan.expect("Keys", "fine", "30,001 keys")
 
 
-def test_keys_hidden(fixture):
+def test_keys_hidden(fixture: SwitchingFixture) -> None:
     """keys that the user may not see are not checked"""
     source = fixture.source()
     fill(source, [("SET", "open:1", 1), ("SET", "closed:1", 1), ("SELECT", 1), ("SET", "open:2", 1)])
@@ -98,7 +98,7 @@ def test_keys_hidden(fixture):
         assert not report.findings("Keys", "fine"), rules
 
 
-def test_keys_only_read(fixture):
+def test_keys_only_read(fixture: SwitchingFixture) -> None:
     """the check changes nothing, prints no value, and leaves the idle times alone or says so"""
     for kind in fixture.kinds():
         source = fixture.source(kind)
@@ -115,7 +115,7 @@ def test_keys_only_read(fixture):
             assert source.ask("OBJECT", "IDLETIME", "idle:7") >= 4990
 
 
-def test_keys_hostile_names(fixture):
+def test_keys_hostile_names(fixture: SwitchingFixture) -> None:
     """names of keys stay text in both forms of the report"""
     names = [b"\x1b[2J\x1b]0;title\x07:", b'"},{"a":\n', b"\xff\xfe\x00\r:", "\u202egnp.".encode(), b"$(id)`id` %s%n:"]
     source = fixture.source()
@@ -130,7 +130,7 @@ def test_keys_hostile_names(fixture):
         assert sum(row["keys"] == 100 for row in rows_of(fixture.check(where)).values()) == len(names)
 
 
-def test_keys_of_cluster(fixture):
+def test_keys_of_cluster(fixture: SwitchingFixture) -> None:
     """the check sees the keys of all masters, also if one hash tag has most of them"""
     nodes = [fixture.source(fixture.kinds()[-1], ["--cluster-enabled", "yes", "--cluster-port", fixture.free_port()])
              for _ in range(2)]
@@ -147,7 +147,7 @@ def test_keys_of_cluster(fixture):
 
 
 @long
-def test_keys_one_among_a_million(fixture):
+def test_keys_one_among_a_million(fixture: SwitchingFixture) -> None:
     """a full scan at the default rate finds one vector set among a million keys"""
     source = fixture.source(REDIS_8, DEBUG)
     source.order("DEBUG", "POPULATE", 1_000_000, "key", 50)

@@ -2,18 +2,19 @@
 import os
 import re
 import shutil
+from collections.abc import Sequence
 
 from tests.harness import HOST, ROOT, Server, until
 from tests.harness.resp import Error, encode
 
-from .fixture import REDIS_8
+from .fixture import REDIS_8, SwitchingFixture
 
 DUMP = os.path.join(ROOT, "tests/data/unsupported/redis-8.8.rdb")
 SKIP = ["--skip-unsupported-keys", "yes"]
 ALL_TYPES = "array (3), vectorset (2)"
 
 
-def start_on(fixture, name, content, flags=()):
+def start_on(fixture: SwitchingFixture, name: str, content: bytes, flags: Sequence[object] = ()) -> Server:
     """Cobnut, with a file of this name in its directory."""
     server = Server(fixture.binary, ["--threads", 2, *flags], name=fixture.next_name(), parent=fixture.folder)
     with open(os.path.join(server.folder, name), "wb") as file:
@@ -21,21 +22,21 @@ def start_on(fixture, name, content, flags=()):
     return fixture.add(server)
 
 
-def dump_bytes():
+def dump_bytes() -> bytes:
     with open(DUMP, "rb") as file:
         return file.read()
 
 
-def without_checksum(dump):
+def without_checksum(dump: bytes) -> bytes:
     return dump[:-8] + bytes(8)
 
 
-def skipped(server):
+def skipped(server: Server) -> tuple[int, int]:
     info = server.info("persistence")
     return int(info["cobnut_unsupported_keys_skipped"]), int(info["cobnut_unsupported_commands_skipped"])
 
 
-def test_start_names_all_types(fixture):
+def test_start_names_all_types(fixture: SwitchingFixture) -> None:
     """a start from a dump or an AOF names all unsupported types, their keys and the option"""
     for name, flags in (("dump.rdb", []), ("appendonly.aof", ["--appendonly", "yes"])):
         server = start_on(fixture, name, dump_bytes(), flags)
@@ -45,14 +46,14 @@ def test_start_names_all_types(fixture):
         assert "\x1b" not in server.log()
 
 
-def test_start_hides_names(fixture):
+def test_start_hides_names(fixture: SwitchingFixture) -> None:
     """hide-user-data-from-log leaves the examples out"""
     server = start_on(fixture, "dump.rdb", dump_bytes(), ["--hide-user-data-from-log", "yes"])
     assert server.await_exit() == 1
     assert ALL_TYPES in server.log() and "vectors:a" not in server.log()
 
 
-def test_start_skips(fixture):
+def test_start_skips(fixture: SwitchingFixture) -> None:
     """skip-unsupported-keys loads all other keys, and counts the rest"""
     server = start_on(fixture, "dump.rdb", dump_bytes(), SKIP)
     with server.connect() as client:
@@ -63,7 +64,7 @@ def test_start_skips(fixture):
     assert f"skip-unsupported-keys has left out keys: {ALL_TYPES}" in server.log()
 
 
-def test_unknown_layout(fixture):
+def test_unknown_layout(fixture: SwitchingFixture) -> None:
     """a value whose end cannot be found stops the start even with the option"""
     dump = without_checksum(dump_bytes()).replace(b"\x1c\x0aarray:ring", b"\x28\x0aarray:ring")
     server = start_on(fixture, "dump.rdb", dump, SKIP)
@@ -71,11 +72,10 @@ def test_unknown_layout(fixture):
     assert '"array:ring" of database 0 holds a value of RDB type 40' in server.log(), server.log()
 
 
-def test_aof_commands(fixture):
+def test_aof_commands(fixture: SwitchingFixture) -> None:
     """an import skips the commands of unsupported types, and no other unknown command"""
-    commands = [("VADD", "vectors:c", "VALUES", 1, 1, "e"), ("TS.ADD", "series", 1, 1), ("RENAME", "vectors:a", "text"),
-                ("SET", "later", "kept")]
-    aof = b"".join(map(encode, commands))
+    commands = ["VADD vectors:c VALUES 1 1 e", "TS.ADD series 1 1", "RENAME vectors:a text", "SET later kept"]
+    aof = b"".join(encode(command.split()) for command in commands)
     logs = ["--appendonly", "yes"]
     refusing = start_on(fixture, "appendonly.aof", aof, logs)
     assert refusing.await_exit() == 1 and "skip-unsupported-keys" in refusing.log()
@@ -88,14 +88,14 @@ def test_aof_commands(fixture):
     assert unknown.await_exit() == 1 and "SETNEW" in unknown.log()
 
 
-def master_with_unsupported_keys(fixture):
+def master_with_unsupported_keys(fixture: SwitchingFixture) -> Server:
     master = fixture.source(REDIS_8, ["--repl-diskless-sync-delay", 0, "--enable-debug-command", "yes"])
     shutil.copy(DUMP, os.path.join(master.folder, "dump.rdb"))
     master.order("DEBUG", "RELOAD", "NOSAVE")
     return master
 
 
-def test_replica_backs_off(fixture):
+def test_replica_backs_off(fixture: SwitchingFixture) -> None:
     """a refused full sync names all types, is repeated ever less often, and succeeds once the option is set"""
     master = master_with_unsupported_keys(fixture)
     with fixture.running() as replica:
@@ -109,7 +109,7 @@ def test_replica_backs_off(fixture):
         assert sorted(replica.ask("KEYS", "*")) == [b"hash", b"text"] and skipped(replica) == (5, 0)
 
 
-def test_replica_skips_commands(fixture):
+def test_replica_skips_commands(fixture: SwitchingFixture) -> None:
     """a replica has exactly the supported keys of its master, whatever happens to the others"""
     master = master_with_unsupported_keys(fixture)
     with fixture.running([*SKIP, "--replicaof", HOST, master.port, "--appendonly", "yes",
