@@ -124,7 +124,7 @@ def test_keys_hostile_names(fixture: SwitchingFixture) -> None:
     assert rows_of(fixture.check(source))["(total)"]["keys"] == 502
 
     fill(source, [("DEL", "long" * 100_000)])
-    for where in (source, save(source)):
+    for where in (f"redis://{source.address}", save(source)):
         run = fixture.run_check(where)
         assert r"\x1b[2J" in run.stdout and not re.search("[\x00-\x09\x0b-\x1f\u202e]", run.stdout), run
         assert sum(row["keys"] == 100 for row in rows_of(fixture.check(where)).values()) == len(names)
@@ -141,7 +141,7 @@ def test_keys_of_cluster(fixture: SwitchingFixture) -> None:
     until("the cluster is up", lambda: all("cluster_state:ok" in node.text("CLUSTER", "INFO") for node in nodes))
     for node, tag in ((nodes[0], "b"), (nodes[0], "c"), (nodes[1], "a")):  # slots 3300, 7365 and 15495
         fill(node, (("SET", f"{{{tag}}}:{i}", "x" * 100) for i in range(3000)))
-    for flags, margin in ((["--full-scan"], 0), (["--sample", 3000], 600)):
+    for flags, margin in ((["--full-scan"], 0), (["--sample", "3000"], 600)):
         rows = rows_of(fixture.check(nodes[0], *flags))
         assert all(abs(rows[f"{{{tag}}}:*"]["keys"] - 3000) <= margin for tag in "abc"), rows
 

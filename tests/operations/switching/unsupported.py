@@ -38,8 +38,8 @@ def skipped(server: Server) -> tuple[int, int]:
 
 def test_start_names_all_types(fixture: SwitchingFixture) -> None:
     """a start from a dump or an AOF names all unsupported types, their keys and the option"""
-    for name, flags in (("dump.rdb", []), ("appendonly.aof", ["--appendonly", "yes"])):
-        server = start_on(fixture, name, dump_bytes(), flags)
+    for name, has_aof in (("dump.rdb", "no"), ("appendonly.aof", "yes")):
+        server = start_on(fixture, name, dump_bytes(), ["--appendonly", has_aof])
         assert server.await_exit() == 1
         for part in (ALL_TYPES, "skip-unsupported-keys", '"vectors:a" in database 0', r'\x1b[2J\n" in database 3'):
             assert part in server.log(), server.log()
