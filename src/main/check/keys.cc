@@ -92,6 +92,7 @@ void report_refusals(const KeyNode& master, Section& section) {
 
 Status check_servers(Source& source, const CheckFlags& flags, Section& section) {
   std::vector<KeyNode> masters;
+  masters.reserve(source.masters.size());
   for (Node& node : source.masters) masters.emplace_back(node);
   Census census;
   RETURN_IF_ERROR(take_server_census(masters, flags, census, section));
