@@ -3,10 +3,18 @@ _cobnut_flags="
   --help
   --version
   --check-config
+  --try-config
   --print-sql
   --try-failover
   --try-cluster
   --replicas
+  --check-redis
+  --master-name
+  --sample
+  --full-scan
+  --json
+  --print-config
+  --print-indexes
   --check-log
   --dump-log
   --list-archive
@@ -158,6 +166,7 @@ _cobnut_flags="
   --auto-aof-rewrite-min-size
   --auto-aof-rewrite-percentage
   --aof-load-truncated
+  --skip-unsupported-keys
   --log-corrupt
   --min-free-disk
   --archive-url
@@ -514,6 +523,7 @@ _cobnut() {
     --auto-aof-rewrite-min-size) words="64mb" ;;
     --auto-aof-rewrite-percentage) words="100" ;;
     --aof-load-truncated) words="yes no" ;;
+    --skip-unsupported-keys) words="yes no" ;;
     --log-corrupt) words="stop cut skip" ;;
     --min-free-disk) words="256mb" ;;
     --archive-addressing) words="auto path virtual" ;;

@@ -107,8 +107,8 @@ size_t TrialKeyspace::compress(double factor) {
   return beyond(compression::bytes_of_dictionaries(), before);
 }
 
-// It fills one shard with dummy keys, and multiplies. A large shard is halved, with its slots, until
-// it is cheap to fill.
+// It fills one shard with dummy keys, and multiplies. A large shard is halved, with its slots,
+// until it is cheap to fill.
 double measure_tables(std::span<const DatabaseSize> databases,
                       std::span<const int64_t> expiry_times) {
   constexpr int64_t kDummyKeysMax = 1 << 16;
