@@ -8,19 +8,20 @@
 namespace cobnut {
 namespace {
 
-using Output = CheckFlags::Output;
+using CheckOutput = CheckFlags::Output;
 
 constexpr Bytes kTlsOptions[] = {
     "tls-ca-cert-file",  "tls-ca-cert-dir",      "tls-cert-file",       "tls-key-file",
     "tls-key-file-pass", "tls-client-cert-file", "tls-client-key-file", "tls-client-key-file-pass"};
 
-Output take_output(FlagTaker& taker) {
-  constexpr std::pair<const char*, Output> kOutputs[] = {{"json", Output::kJson},
-                                                         {"print-config", Output::kConfig},
-                                                         {"print-indexes", Output::kIndexes}};
-  Output chosen = Output::kText;
+CheckOutput take_output(FlagTaker& taker) {
+  constexpr std::pair<const char*, CheckOutput> kOutputs[] = {
+      {"json", CheckOutput::kJson},
+      {"print-config", CheckOutput::kConfig},
+      {"print-indexes", CheckOutput::kIndexes}};
+  CheckOutput chosen = CheckOutput::kText;
   for (const auto& [name, output] : kOutputs) {
-    if (taker.has(name) && std::exchange(chosen, output) != Output::kText)
+    if (taker.has(name) && std::exchange(chosen, output) != CheckOutput::kText)
       taker.refuse(name, "use only one of --json, --print-config and --print-indexes");
   }
   return chosen;
@@ -50,14 +51,14 @@ CheckFlags take_check_flags(std::vector<Flag>& flags, std::vector<std::string>& 
   taker.taken.clear();  // The other flags need a server.
   const std::optional<int64_t> sample = taker.number_of("sample", 1);
   if (sample && taken.is_full_scan) taker.refuse("sample", "cannot be used with --full-scan");
-  const bool reads_keys = taken.output == Output::kText || taken.output == Output::kJson;
+  const bool reads_keys = taken.output == CheckOutput::kText || taken.output == CheckOutput::kJson;
   if (!reads_keys && (sample || taken.is_full_scan))
     taker.refuse(sample ? "sample" : "full-scan",
                  "--print-config and --print-indexes read no keys");
   taken.sample = sample.value_or(taken.sample);
   taken.master_name = taker.value_of("master-name");
   taken.rate = taker.number_of("rate", 1).value_or(taken.rate);
-  if (taken.output == Output::kConfig) taker.taken.emplace_back("--print-config");
+  if (taken.output == CheckOutput::kConfig) taker.taken.emplace_back("--print-config");
   taker.require(!taken.is_file(), "a URL, and not a dump file");
   refuse_other_options(taker, taken.source.starts_with("rediss://"));
   return taken;
