@@ -71,7 +71,7 @@ ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its featu
 
 OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised)
 
-SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mirror mixed replicas search stores tier tls
+SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mirror mixed replicas search stores switching tier tls
 
 .PHONY: help run test program dev old-binary upgrades build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
   asan ubsan tsan asan-integration tsan-integration asan-build ubsan-build tsan-build \

@@ -5,7 +5,6 @@ Debian 12 has neither. They come from PATH, or else micromamba gets conda-forge'
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
 import pathlib
@@ -13,11 +12,12 @@ import shutil
 import subprocess
 import urllib.request
 
+from . import conda
 from .client import open_socket
 from .fixture import Fixture
 from .needs import library, require
 from .ports import HOST
-from .programs import ROOT, spawn
+from .programs import spawn
 from .server import read_log
 from .waiting import WAIT_SECONDS, until
 
@@ -40,16 +40,9 @@ def installed(package: str, name: str, *probe: str) -> str:
     found = shutil.which(name)
     if found and subprocess.run([found, *probe], capture_output=True, check=False).returncode == 0:
         return found
-    prefix = pathlib.Path(ROOT, ".cache", name)
-    program = prefix / "bin" / name
-    prefix.parent.mkdir(exist_ok=True)
-    with open(f"{prefix}.lock", "wb") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not program.exists() and shutil.which("micromamba"):
-            subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--channel", "conda-forge",
-                            package], stdin=subprocess.DEVNULL, check=False)
-    require(program.exists(), f"{package}, on PATH or from conda-forge by micromamba", in_ci=False)
-    return str(program)
+    program = conda.program_of(package, name)
+    require(program, f"{package}, on PATH or from conda-forge by micromamba", in_ci=False)
+    return program
 
 
 def serve(fixture: Fixture, words: list[str], folder: pathlib.Path, port: int) -> None:
