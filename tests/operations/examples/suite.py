@@ -15,7 +15,7 @@ from tests.harness.needs import library, program
 from tests.harness.postgres import POSTGRES
 from tests.harness.runner import named, tests_in
 
-from . import claims, deployments, migrations, restores, sentinels, slowness, switches, trials
+from . import claims, deployments, gaps, migrations, restores, sentinels, slowness, switches, trials
 from .terminal import Terminal
 
 
@@ -54,7 +54,7 @@ def tutorial(fixture: Fixture) -> None:
 
 
 PROCEDURES = tests_in(sentinels, restores, switches, migrations, trials, deployments, slowness)
-SUITE = Suite(__doc__, named([tutorial, readme]) | PROCEDURES | tests_in(claims), jobs=4, seconds=45)
+SUITE = Suite(__doc__, named([tutorial, readme]) | PROCEDURES | tests_in(claims, gaps), jobs=4, seconds=45)
 
 
 def main() -> int:
