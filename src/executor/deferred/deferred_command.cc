@@ -71,6 +71,18 @@ ScriptProof proof_of_scripts(const Request& request, const Options& options) {
 // An unproven script sets this before it reads the clock. A proven one looks at it after it has
 // read the clock. So the proven one has the earlier time, or it sees the flag (I51).
 alignas(64) std::atomic<bool> unproven_script_runs{false};
+// The first proven script that calls TIME sets this, before it reads the clock.
+alignas(64) std::atomic<bool> proven_scripts_read_time{false};
+
+// A proven script may have begun in this very microsecond, and scripts use their times as ids.
+void begin_unproven_script() {
+  unproven_script_runs.store(true);
+  if (!proven_scripts_read_time.load()) return;
+  constexpr int kReadsMax = 1000;  // A coarse clock may stand still for long.
+  const int64_t began_us = wall_clock_us();
+  for (int i = 0; i < kReadsMax && wall_clock_us() == began_us; i++) {
+  }
+}
 
 bool needs_script_lock(ScriptProof proof) {
   return proof == ScriptProof::kNone ||
@@ -428,7 +440,7 @@ bool MultiShardCommand::resume_fiber() {
 void MultiShardCommand::run_with_shards() {
   if (has_script_lock) {
     const bool is_unproven = proof_ == ScriptProof::kNone;
-    if (is_unproven) unproven_script_runs.store(true);
+    if (is_unproven) begin_unproven_script();
     run_on_fiber(*owner_->home_.script_shards);
     if (is_unproven) unproven_script_runs.store(false, std::memory_order_release);
   } else if (owner_ != nullptr) {
@@ -443,6 +455,8 @@ void MultiShardCommand::run_with_shards() {
 }
 
 void MultiShardCommand::run_on_fiber(CommandLocks& shards) {
+  if (proof_ == ScriptProof::kKeysAndTime && !proven_scripts_read_time.load())
+    proven_scripts_read_time.store(true);
   shards.begin(shards_);
   time_us_ = shards.unix_us();
   FrozenTime::set(time_us_);

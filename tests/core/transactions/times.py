@@ -37,6 +37,19 @@ def test_sliding_window(fixture: Fixture) -> None:
             assert replies.count(1) + replies.count([1]) == LIMIT, requests
 
 
+def test_mixed_scripts_have_distinct_times(fixture: Fixture) -> None:
+    """A proven and an unproven script that begin at once and meet at a key do not share their microsecond."""
+    script = "local t = redis.call('TIME') return redis.call('SADD', {key}, t[1] .. '.' .. t[2])"
+    with fixture.running() as node:
+        proven, unproven = node.client(), node.client()
+        for _ in range(rounds := 20):
+            proven.send_requests([("EVAL", script.format(key=NAMED), 1, "times:last")] * 500)
+            unproven.send_requests([("EVAL", script.format(key=BUILT), 1, "times")] * 500)
+            for client in [proven, unproven] * 500:
+                client.read()
+        assert node.ask("SCARD", "times:last") == rounds * 1000
+
+
 def test_time_has_microseconds(fixture: Fixture) -> None:
     """TIME lies between the request and the reply. An EXEC with scripts has one time, which is that of its TTLs."""
     script = ("redis.call('SET', KEYS[1], 'v', 'PX', 1000) "
