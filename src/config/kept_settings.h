@@ -39,8 +39,13 @@ struct KeptSetting {
   std::string basis = kUnknownBasis;
   static constexpr char kUnknownBasis[] = "unknown", kEditedBasis[] = "edited";
   static constexpr char kNewPasswordBasis[] = "new-password";  // Only requirepass was edited.
+  // It begins the basis of a user whose entry was edited, but not in its passwords.
+  static constexpr char kNewRulesBasis[] = "new-rules";
 
-  bool is_outranked() const { return basis == kEditedBasis || basis == kNewPasswordBasis; }
+  bool has_new_rules() const { return basis.starts_with(kNewRulesBasis); }
+  bool is_outranked() const {
+    return basis == kEditedBasis || basis == kNewPasswordBasis || has_new_rules();
+  }
   bool is_same_change(const KeptSetting& other) const {
     return stamp == other.stamp && value == other.value;
   }

@@ -59,6 +59,21 @@ void add_places_of_users(Configuration& read, const CommandLine& line, const acl
     read.places[name_of_user(user.name)] = user.written.place;
 }
 
+std::string password_rules_in(const std::string& rules) {
+  std::string found = "resetpass";
+  for (const Bytes rule : acl::rule_words(rules)) {
+    if (rule == "nopass" || rule.starts_with('#')) (found += ' ') += rule;
+  }
+  return found;
+}
+
+// Returns the user with these rules as it would be written, or nothing if they are wrong.
+SettingValue normalized_user(const SettingName& name, const std::string& rules) {
+  const acl::Catalog catalog = catalog_of(command_table());
+  Result<acl::UserPointer> user = user_of(name.name, rules, rule_context_of(catalog, Options()));
+  return user.ok() ? SettingValue((*user)->text()) : std::nullopt;
+}
+
 Status check_renamed_command(Bytes from, Bytes) {
   if (command_table().find_by_either_name(from) != nullptr) return Ok{};
   return Error{"there is no such command"};
@@ -106,11 +121,22 @@ bool Configuration::sets_only_password(const SettingName& name) const {
 }
 
 SettingValue Configuration::with_own_password(const SettingValue& rules) const {
-  const acl::Catalog catalog = catalog_of(command_table());
-  Result<acl::UserPointer> user =
-      user_of(kDefaultUserName.name, rules.value_or("") + " " + *entry(kDefaultUserName),
-              rule_context_of(catalog, Options()));
-  return user.ok() ? (*user)->text() : value_in(values, kDefaultUserName);
+  const SettingValue user =
+      normalized_user(kDefaultUserName, rules.value_or("") + " " + *entry(kDefaultUserName));
+  return user ? user : value_in(values, kDefaultUserName);
+}
+
+SettingValue Configuration::passwords(const SettingName& name) const {
+  const SettingValue rules = entry(name);
+  if (name.kind != SettingKind::kUser || !rules) return std::nullopt;
+  return password_rules_in(*rules);
+}
+
+SettingValue Configuration::with_passwords_of(const SettingName& name,
+                                              const std::string& rules) const {
+  const SettingValue own = value_in(values, name);
+  const SettingValue user = normalized_user(name, *own + " " + password_rules_in(rules));
+  return user ? user : own;
 }
 
 bool Configuration::is_of_flag(const SettingName& name) const {

@@ -34,6 +34,10 @@ struct Configuration {
   bool sets_only_password(const SettingName& name) const;
   // Returns these rules of `default` with that password. REQUIRES: sets_only_password()
   SettingValue with_own_password(const SettingValue& rules) const;
+  // Returns the rules by which the entry of a user sets its passwords. Other settings have none.
+  SettingValue passwords(const SettingName& name) const;
+  // Returns the user of the files, with the passwords of these rules. REQUIRES: it exists.
+  SettingValue with_passwords_of(const SettingName& name, const std::string& rules) const;
   bool is_of_flag(const SettingName& name) const;  // Standard input counts as a flag.
   // Returns the settings whose entries differ in `newer`, with their values there.
   SettingValues edits_in(const Configuration& newer) const;

@@ -32,8 +32,9 @@ std::string names_for_log(const std::vector<std::string>& names) {
   return names.empty() ? "nothing" : printable(join(names, ", "), kNamesLoggedMax);
 }
 
-// An edit of requirepass changes only the password of `default`. An edit of another line, such as
-// acl-pubsub-default, does not undo what a command has changed.
+// An edit of requirepass changes only the password of `default`, and an edit of a user's other
+// rules leaves its passwords. An edit of another line, such as acl-pubsub-default, does not undo
+// what a command has changed.
 SettingValues edits_to_apply(const Configuration& adopted, const Configuration& newer,
                              const SettingValues& in_force) {
   SettingValues edits = adopted.edits_in(newer);
@@ -43,6 +44,8 @@ SettingValues edits_to_apply(const Configuration& adopted, const Configuration& 
       value = newer.with_own_password(now);
     } else if (adopted.entry(name) == newer.entry(name) && now != value_in(adopted.values, name)) {
       value = now;
+    } else if (now && newer.passwords(name) && newer.passwords(name) == adopted.passwords(name)) {
+      value = newer.with_passwords_of(name, *now);
     }
   }
   return edits;

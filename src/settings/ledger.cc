@@ -30,18 +30,40 @@ std::string flag_warning_of(const SettingName& name) {
          ", so each start undoes its kept value: move it into the configuration file";
 }
 
+// The basis of a user ends with this digest of its passwords in the files. Others have none.
+std::string passwords_in_basis(const Configuration& configuration, const SettingName& name) {
+  const SettingValue passwords = configuration.passwords(name);
+  return passwords ? ":" + digest_of_value(passwords) : "";
+}
+
 std::string basis_in(const Configuration& configuration, const SettingName& name) {
   if (configuration.is_of_flag(name)) return KeptSetting::kUnknownBasis;
   return (configuration.sets_only_password(name) ? kPasswordBasis : "") +
-         digest_of_value(configuration.entry(name));
+         digest_of_value(configuration.entry(name)) + passwords_in_basis(configuration, name);
 }
 
-// Returns the kept value, unless an edit outranks it. A new requirepass leaves the other rules.
+// Returns the kept value, unless an edit outranks it. A new requirepass leaves the other rules, and
+// other new rules leave the passwords.
 SettingValue value_after_edits(const Configuration& configuration, const SettingName& name,
                                const KeptSetting& entry) {
   if (entry.basis == KeptSetting::kNewPasswordBasis && configuration.sets_only_password(name))
     return configuration.with_own_password(entry.value);
+  if (entry.has_new_rules() && entry.value && configuration.passwords(name))
+    return configuration.with_passwords_of(name, *entry.value);
   return entry.is_outranked() ? value_in(configuration.values, name) : entry.value;
+}
+
+// Says which part of a kept setting the files now outrank. REQUIRES: its entry was edited.
+std::string basis_after_edit(const Configuration& configuration, const SettingName& name,
+                             const KeptSetting& entry) {
+  if (configuration.sets_only_password(name) &&
+      (entry.basis.starts_with(kPasswordBasis) || entry.basis == KeptSetting::kNewPasswordBasis))
+    return KeptSetting::kNewPasswordBasis;
+  const std::string passwords = passwords_in_basis(configuration, name);
+  const bool keeps_passwords =
+      entry.value && !passwords.empty() && entry.basis.ends_with(passwords) &&
+      configuration.with_passwords_of(name, *entry.value) != value_in(configuration.values, name);
+  return keeps_passwords ? KeptSetting::kNewRulesBasis + passwords : KeptSetting::kEditedBasis;
 }
 
 // Returns what a start makes of a kept value. REQUIRES: configuration.is_of_flag(name)
@@ -58,11 +80,8 @@ void note_edits(KeptSettings& kept, const Configuration& configuration, bool is_
     const std::string basis = basis_in(configuration, name);
     if (entry.basis == KeptSetting::kUnknownBasis) entry.basis = basis;
     if (entry.basis == basis) continue;
-    const bool has_new_password =
-        basis.starts_with(kPasswordBasis) &&
-        (entry.basis.starts_with(kPasswordBasis) || entry.basis == KeptSetting::kNewPasswordBasis);
-    entry.basis = has_new_password ? KeptSetting::kNewPasswordBasis : KeptSetting::kEditedBasis;
-    if (has_new_password && !is_in_group) {
+    entry.basis = basis_after_edit(configuration, name, entry);
+    if (entry.basis != KeptSetting::kEditedBasis && !is_in_group) {
       entry.value = value_after_edits(configuration, name, entry);
       entry.basis = basis;
     }

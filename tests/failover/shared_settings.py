@@ -191,6 +191,21 @@ def test_edited_entry_outranks_shared_one(group: Group) -> None:
     assert {member.ask("CONFIG", "GET", "timeout")[1] for member in group.members} == {b"100"}
 
 
+def test_new_rules_revive_no_password(group: Group) -> None:
+    """permissions that are edited in each member's file reach all members, and the rotated password stays"""
+    master = form(group)
+    change(group)
+    for member in [*group.replicas(), master]:
+        give_file(member, FILE.replace("app on >old", "app on >old ~cart:*"))
+        assert fields_of(member.ask("CONFIG", "RELOAD"))["applied"] == [b"user app"]
+        assert not admits(member, "app", "old")
+    until("the master shares the edit", lambda: b"~cart:*" in master.ask("CONFIG", "EXPORT"))
+    await_equal(group)
+    group.replicas()[0].restart()
+    await_each(group.members, "has the new rules", lambda member: b"~cart:*" in member.ask("ACL", "GETUSER", "app"))
+    assert all(admits(member, "app", "new") and not admits(member, "app", "old") for member in group.members)
+
+
 def test_old_deletion_stays(group: Group) -> None:
     """a user that only one member's file has stays deleted after 1,000 further deletions, until it is forgotten"""
     master = form(group, own_texts=("", "user eve on >pw\n", ""))

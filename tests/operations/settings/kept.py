@@ -2,9 +2,11 @@
 import hashlib
 import stat
 
+from tests.harness import Client
 from tests.harness.fixtures.databases import SqliteTable
 from tests.harness.marks import smoke
 from tests.harness.requests import fields_of, lines, run, script
+from tests.harness.server import READY
 from tests.harness.small_disk import SmallDisk
 
 from .fixture import KEEPS, UNSAVED, Configured, Settings
@@ -52,6 +54,37 @@ def test_edit_outranks_kept_setting(fixture: Settings) -> None:
     server.write(FILE)
     server.restart()
     assert server.admits("app", "old") and not server.admits("app", "new")
+
+
+def test_new_rules_revive_no_password(fixture: Settings) -> None:
+    """an edit of a user's permissions leaves its kept password, after a reload and after a start"""
+    server = fixture.serve(FILE)
+    run(fixture.connect(server), CHANGES)
+    assert server.reload(FILE.replace("app on >old", "app on >old ~cart:*"))[0] == ["user app"]
+    for pattern in ("~cart:*", "~page:*", "~page:*"):
+        assert server.admits("app", "new") and not server.admits("app", "old")
+        assert fields_of(server.ask("ACL", "GETUSER", "app"))["keys"] == pattern
+        server.write(FILE.replace("app on >old", "app on >old ~page:*"))
+        server.restart()
+    server.reload(FILE.replace("app on >old", "app on >edited"))
+    assert server.admits("app", "edited") and not server.admits("app", "new")
+
+
+def test_requirepass_beside_a_line_for_default(fixture: Settings) -> None:
+    """writing the rotated password into requirepass does not revive the one in the line of `default`"""
+    file = KEEPS + "user default on >old ~* &* +@all\nrequirepass {}\n"
+    server = fixture.create(file.format("old"))
+    server.start()
+    server.await_log(READY)
+    client = fixture.endings.enter_context(Client(server.port))
+    run(client, [["AUTH", "old"], ["CONFIG", "SET", "requirepass", "new"]])
+    server.write(file.format("new"))
+    run(client, [["CONFIG", "RELOAD"]])
+    assert server.admits("default", "new") and not server.admits("default", "old")
+    server.kill()
+    server.start()
+    server.await_listening()
+    assert server.admits("default", "new") and not server.admits("default", "old")
 
 
 def test_flag_outranks_kept_setting(fixture: Settings) -> None:
