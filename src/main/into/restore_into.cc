@@ -158,7 +158,8 @@ int run_restore_into(const CommandLine& line) {
     report_failure(line, tally, done.error());
     return 1;
   }
-  const std::string report = tally.table() + tally.summary(line.restore.is_dry);
+  const std::string report =
+      tally.table() + tally.present_keys() + tally.summary(line.restore.is_dry);
   return fputs(report.c_str(), stdout) >= 0 && fflush(stdout) == 0 ? 0 : 1;
 }
 

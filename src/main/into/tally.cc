@@ -12,6 +12,7 @@ namespace cobnut::into {
 namespace {
 
 constexpr size_t kTalliedPrefixesMax = 10'000, kShownPrefixesMax = 50, kPrefixBytesMax = 60;
+constexpr size_t kShownKeysMax = 20, kShownKeyBytesMax = 100;
 constexpr char kOtherPrefixes[] = "(others)";
 
 template <typename Cells>
@@ -34,6 +35,8 @@ void Tally::add(Bytes key, Fate fate) {
   by_prefix_[prefix][static_cast<size_t>(fate)]++;
   all_[static_cast<size_t>(fate)]++;
   if (fate == Fate::kAdded || fate == Fate::kReplaced) restored_++;
+  if (fate == Fate::kPresent && first_present_.size() < kShownKeysMax)
+    first_present_.push_back("'" + printable(key, kShownKeyBytesMax) + "'");
 }
 
 std::string Tally::table() const {
@@ -59,6 +62,13 @@ std::string Tally::table() const {
     text += table_line(cells, prefix);
   }
   return text;
+}
+
+std::string Tally::present_keys() const {
+  if (first_present_.empty()) return "";
+  const uint64_t more = count(Fate::kPresent) - first_present_.size();
+  return "these keys exist, so they lack what only the old ones had: " +
+         join(first_present_, ", ") + (more > 0 ? " and " + to_text(more) + " more" : "") + "\n";
 }
 
 std::string Tally::summary(bool is_dry) const {

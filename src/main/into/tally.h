@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "base/bytes.h"
 
@@ -27,7 +28,8 @@ class Tally {
   uint64_t count(Fate fate) const { return all_[static_cast<size_t>(fate)]; }
   uint64_t restored() const { return restored_.load(); }
 
-  std::string table() const;  // It has a line for each of the most frequent prefixes.
+  std::string table() const;         // It has a line for each of the most frequent prefixes.
+  std::string present_keys() const;  // It names the first keys that have stayed as they are.
   std::string summary(bool is_dry) const;
 
   uint64_t functions = 0, indexes = 0;  // so many libraries and indexes are restored
@@ -38,6 +40,7 @@ class Tally {
 
   Counts all_{};
   std::map<std::string, Counts> by_prefix_;
+  std::vector<std::string> first_present_;
   std::atomic<uint64_t> restored_{0};
 };
 

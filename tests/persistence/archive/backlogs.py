@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import shutil
 
-from tests.harness import HOST, archive, until
+from tests.harness import HOST, Server, archive, until
 from tests.harness.archive import archive_info, await_archive, await_archived, restored_by, time_text
 from tests.harness.fixtures.log import LogNode
 from tests.harness.marks import long, sanitized
@@ -16,7 +16,7 @@ from .outages import await_no_links, compacted_points
 from .random_times import Timeline
 
 
-def check_no_gap(fixture: ArchiveFixture, master: LogNode, *points: Point) -> None:
+def check_no_gap(fixture: ArchiveFixture, master: Server, *points: Point) -> None:
     await_archived(master)
     assert not fixture.listing().gaps and archive_info(master)["gaps"] == "0"
     fixture.check_points(*points)

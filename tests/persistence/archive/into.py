@@ -124,6 +124,7 @@ def test_into_chooses_keys(fixture: ArchiveFixture) -> None:
     node.order("SET", "cart:1", "new")
     done = try_into(fixture, fixture.url, node, "--match", "cart:*", "--db", 0)
     assert counts_of(done) == {"keys": 1, "present": 1, "expired": 1} and "cart:*" in done.stdout
+    assert "only the old ones had: 'cart:1'\n" in done.stdout, done.stdout
     assert node.ask("MGET", "cart:1", "cart:2", "cart:brief", "user:1") == [b"new", b"old", None, None]
     assert into(fixture, node, "--replace", "--keep-expired") == {"keys": 6, "in-store": 1}
     assert node.ask("MGET", "cart:1", "cart:brief", "m:own:1", "m:1") == [b"old", b"old", b"old", None]
