@@ -16,7 +16,8 @@ namespace {
 
 // These options matter at every member, also at one that only votes.
 constexpr Bytes kOptionsOfGroup[] = {"cluster-node-timeout", "sentinel-master-name",
-                                     "sentinel-requirepass", "keep-settings"};
+                                     "sentinel-requirepass", "cluster-require-secret",
+                                     "keep-settings"};
 
 // After a failover, a difference in these options changes what clients see, or what they can lose.
 // Options that depend on the machine, such as threads, ports and paths, are left out.

@@ -49,8 +49,8 @@ MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
       handshake_lines_(handshake_line_reader()),
       broke_ms_(broke_ms) {
   if (master_.host.empty())
-    log::info("replication", "the address of master %s is not known: this replica waits for it",
-              master_.id.c_str());
+    log::info("replication", "the master's address is not known: this replica waits for it id=%s",
+              master_.id.empty() ? "none" : master_.id.c_str());
 }
 
 MasterLink::~MasterLink() {

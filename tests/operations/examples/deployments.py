@@ -110,6 +110,13 @@ def test_checklist_fails_a_cache(fixture: Fixture) -> None:
         assert terminal.run(command) != shown, command
 
 
+def test_checklist_finds_an_open_member(fixture: Fixture) -> None:
+    """a member that does not require the secret counts as differing at the master"""
+    master, replica, _ = form(new_group(fixture))
+    replica.order("CONFIG", "SET", "cluster-require-secret", "no")
+    until("the master names the option", lambda: "differs=cluster-require-secret" in str(master.glance()))
+
+
 def test_memory_limit(fixture: Fixture) -> None:
     """each member has the new limit, also after a restart"""
     operator, group = Operator(fixture), new_group(fixture)

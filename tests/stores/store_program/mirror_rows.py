@@ -18,7 +18,9 @@ SEVERAL_ROWS = "(SELECT other.n FROM base other WHERE other.id = base.id OR base
 
 def scan_all(client: StoreClient, count: int) -> tuple[list[bytes], int, list[bytes]]:
     """The keys, the number of rows that are left out, and an example from each page that has one."""
-    cursor, keys, left_out, examples = b"0", [], 0, []
+    keys: list[bytes] = []
+    examples: list[bytes] = []
+    cursor, left_out = b"0", 0
     while True:
         cursor, page, (number, example) = client.call("SCAN", cursor, "COUNT", count, "LEFTOUT")
         assert (number == b"0") == (example == b"") and len(example) <= 200, (number, example)
