@@ -23,16 +23,19 @@ inline constexpr auto kWaitTexts = std::to_array<WaitText>({
      "Their thread ran other commands. SLOWLOG GET names slow ones. If it has none, the server "
      "lacks threads or CPU."},
     {"pause", "CLIENT PAUSE to end", "A client has paused the server."},
-    {"failover", "a failover",
+    {"failover", "a failover or shutdown",
      "A replica has to catch up first, or master-port reaches no master. Check that all servers "
      "run."},
     {"lease", "the other nodes to confirm this master",
      "Check whether this node reaches the others."},
     {"disk", "the disk", "It does not keep up with the writes. Check the drive."},
     {"replicas", "replicas", "A replica is slow or unreachable. Check it and its network."},
-    {"eviction", "free memory", "Clients write faster than eviction or the tier makes room."},
+    {"eviction", "free memory",
+     "Clients write faster than eviction or the tier makes room, or searches wait for the memory "
+     "of other searches."},
     {"index", "a search index",
-     "The index is still being built, or clients write faster than their keys are indexed."},
+     "The index is still being built, clients write faster than their keys are indexed, or another "
+     "master is slow to search its part."},
     {"migration", "a slot migration", "Check the node that receives the keys."},
     {"subscribers", "subscribers", "Clients publish faster than messages are delivered."},
     {"store", "a store", "Its database is slow or unreachable. See MAP.STORE."},

@@ -77,7 +77,7 @@ void catch_up(SearchTask& task, LiveIndex& index) {
     if (!task.may_yield()) return;
     const SignalPointer progress = queue.next_progress();
     task.indexes.workers.wake();
-    if (lags()) task.await_as(WaitKind::kIndex, *progress);
+    if (lags()) task.await(WaitKind::kIndex, *progress);
   }
 }
 
@@ -135,7 +135,7 @@ void IndexView::await_backfill() {
     if (index_->queue.bytes() == 0 && task_.indexes.workers.is_out_of_memory())
       return task_.fail("OOM the index does not fit under maxmemory, so its backfill rests");
     const SignalPointer progress = index_->queue.next_progress();
-    if (waits()) task_.await_as(WaitKind::kIndex, *progress, monotonic_clock_ms() + kLookMs);
+    if (waits()) task_.await(WaitKind::kIndex, *progress, monotonic_clock_ms() + kLookMs);
   }
 }
 
@@ -367,7 +367,7 @@ void IndexView::await_tickets() {
   task_.server.stores.wake_all();
   while (Signal* const ticket =
              task_.ok() ? request_wait_.next_ticket(monotonic_clock_ms()) : nullptr)
-    task_.await_as(WaitKind::kStore, *ticket, request_wait_.tickets_until_ms);
+    task_.await(WaitKind::kStore, *ticket, request_wait_.tickets_until_ms);
   if (std::string error = request_wait_.tickets_error(); !error.empty())
     task_.fail(std::move(error));
 }

@@ -82,7 +82,7 @@ void SearchTask::await_memory(size_t wanted, bool needs_exemption) {
   } else {
     while (ok() && !memory_.try_set(wanted, needs_exemption ? 0 : server.query_memory_limit())) {
       Signal never;
-      await(never, monotonic_clock_ms() + kPollMs);
+      await(WaitKind::kMemory, never, monotonic_clock_ms() + kPollMs);
     }
   }
   grant(memory_.bytes_covered());

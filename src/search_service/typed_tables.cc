@@ -40,7 +40,7 @@ void await_types(SearchTask& task, const search::Definition& definition,
     while (task.ok() && lacks_types() && monotonic_clock_ms() < until_ms) {
       store->is_indexed.store(true);
       const SignalPointer change = store->next_change();
-      if (lacks_types()) task.await(*change, until_ms);
+      if (lacks_types()) task.await(WaitKind::kStore, *change, until_ms);
     }
   }
 }

@@ -76,7 +76,7 @@ void MapTask::scan_slice(KeyScan& scan, const KeyScan::Visit& visit) {
 void MapTask::await_stores() {
   while (Signal* const ticket = request_wait_.next_ticket(monotonic_clock_ms())) {
     if (session().closing) break;
-    sleep_on(*ticket, request_wait_.tickets_until_ms);
+    sleep_on(WaitKind::kStore, *ticket, request_wait_.tickets_until_ms);
   }
   if (std::string refused = request_wait_.tickets_error(); !refused.empty()) {
     clear_error();
@@ -84,7 +84,7 @@ void MapTask::await_stores() {
   }
   if (!std::exchange(waits_for_store_, false)) return;
   while (Signal* const signal = ok() ? request_wait_.next_signal(monotonic_clock_ms()) : nullptr)
-    sleep_on(*signal, request_wait_.until_ms);
+    sleep_on(WaitKind::kStore, *signal, request_wait_.until_ms);
 }
 
 // ---- one key

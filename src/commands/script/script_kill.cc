@@ -20,7 +20,7 @@ class ScriptKillTask final : public Task {
   static constexpr int64_t kPollMs = 5;
 
   void perform(Reply& reply) override {
-    for (Signal never; ok(); await(never, monotonic_clock_ms() + kPollMs)) {
+    for (Signal never; ok(); await(WaitKind::kStripe, never, monotonic_clock_ms() + kPollMs)) {
       const Bytes answer =
           running_scripts().kill(kind_, server.options.current().busy_reply_threshold);
       if (answer.empty()) return reply.ok();

@@ -22,7 +22,7 @@ class CurrentOffsetTask final : public Task {
     const int64_t until_ms = monotonic_clock_ms() + kWaitMsMax;
     Signal never;
     while (ok() && !replication.offset_covers(position_) && monotonic_clock_ms() < until_ms)
-      await(never, monotonic_clock_ms() + 1);
+      await(WaitKind::kReplicas, never, monotonic_clock_ms() + 1);
     clear_error();  // A client that has closed its side of the connection still gets the reply.
     write_(reply);
   }

@@ -108,7 +108,7 @@ RequestClock::Record& RequestClock::record_of(Session& session) {
 
 TimeParts RequestClock::parts_until(const Record& record, uint64_t now) const {
   TimeParts parts = record.ns;
-  parts[record.reply_wait.value_or(record.request_wait)] += ns_between(record.since, now);
+  parts[record.wait()] += ns_between(record.since, now);
   return parts;
 }
 
@@ -117,7 +117,7 @@ TimeParts RequestClock::parts_until(const Record& record, uint64_t now) const {
 // pass for a slow disk or replica.
 void RequestClock::close_interval(Record& record) {
   const uint64_t now = read_ticks_();
-  const WaitKind kind = record.reply_wait.value_or(record.request_wait);
+  const WaitKind kind = record.wait();
   uint64_t left_ns = ns_between(std::exchange(record.since, now), now);
   if (kind != WaitKind::kExecution) {
     const uint64_t worked_ns = began_ != 0 ? ns_between(began_, now) : 0;
@@ -128,7 +128,7 @@ void RequestClock::close_interval(Record& record) {
   record.ns[kind] += left_ns;
 }
 
-void RequestClock::begin_wait(Session& session, WaitKind kind) {
+void RequestClock::change_wait(Session& session, std::optional<WaitKind> kind) {
   Record& record = record_of(session);
   close_interval(record);
   record.request_wait = kind;
@@ -139,12 +139,12 @@ void RequestClock::split_off_run(Session& session, uint64_t ns) {
   const TimeParts before = record.ns;
   close_interval(record);
   // The run came last, so it is first taken from the loop's latest work.
-  for (const WaitKind kind : {WaitKind::kThread, record.request_wait}) {
+  for (const WaitKind kind : {WaitKind::kThread, record.request_wait.value_or(WaitKind::kThread)}) {
     const uint64_t run_ns = take_from(ns, record.ns[kind] - before[kind]);
     record.ns[kind] -= run_ns;
     record.ns[WaitKind::kExecution] += run_ns;
   }
-  record.request_wait = WaitKind::kThread;
+  record.request_wait.reset();
 }
 
 // The gate also holds messages to subscribers, which answer no request.
@@ -168,7 +168,7 @@ void RequestClock::settle(Session& session) {
   if (!session.is_timed && !awaits_server(session)) return count_in_turn(session);
   Record& record = record_of(session);
   // A script is deferred without begin_wait(), since it mostly ends in its turn.
-  if (session.state() == Session::State::kDeferred && record.request_wait == WaitKind::kThread)
+  if (session.state() == Session::State::kDeferred && !record.request_wait)
     begin_wait(session, WaitKind::kStripe);
   const TimeParts now = parts_until(record, read_ticks_());
   note_arrival(record, session.info().received_bytes.get(), now);

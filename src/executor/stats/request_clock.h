@@ -67,9 +67,9 @@ class RequestClock {
   }
 
   // -- The waits of a session. Each one ends the wait before it.
-  void begin_wait(Session& session, WaitKind kind);
+  void begin_wait(Session& session, WaitKind kind) { change_wait(session, kind); }
   void end_wait(Session& session) {
-    if (session.is_timed) begin_wait(session, WaitKind::kThread);
+    if (session.is_timed) change_wait(session, std::nullopt);
   }
   // Ends the wait of a deferred command, of which it has been executing for the last `ns`.
   void note_run(Session& session, uint64_t ns) {
@@ -91,11 +91,13 @@ class RequestClock {
   struct Record {
     TimeParts ns;    // from the opening of the record up to `since`
     uint64_t since;  // ticks
-    WaitKind request_wait = WaitKind::kThread;
+    std::optional<WaitKind> request_wait = {};
     std::optional<WaitKind> reply_wait = {};
     uint64_t received;      // bytes that the client had sent at the last look
     TimeParts before = {};  // the part of `ns` before the oldest unanswered request came
     std::vector<Arrival> later = {};
+
+    WaitKind wait() const { return reply_wait.value_or(request_wait.value_or(WaitKind::kThread)); }
   };
 
   uint64_t ns_between(uint64_t from, uint64_t to) const {
@@ -111,6 +113,7 @@ class RequestClock {
   Record& record_of(Session& session);
   TimeParts parts_until(const Record& record, uint64_t now) const;
   void close_interval(Record& record);
+  void change_wait(Session& session, std::optional<WaitKind> kind);
   void split_off_run(Session& session, uint64_t ns);
   void settle(Session& session);
   void count_answered(Session& session, Record& record, const TimeParts& now);

@@ -192,6 +192,32 @@ TEST_CASE("request clock: a slow command does not pass for the wait that it has 
   CHECK_EQ(slow.us[WaitKind::kThread], 400 * kMs);
 }
 
+TEST_CASE("request clock: a task waits for its thread between its slices, and a script for locks") {
+  TimedLoop loop;
+  Session &task = loop.connect(), &script = loop.connect();
+  loop.serve(task);
+  loop.defer(task, WaitKind::kThread);
+  loop.serve(script);
+  script.defer_reply();
+  for (int slice = 0; slice < 2; slice++) {
+    loop.sessions.touch(task);
+    loop.end_turn();
+    loop.pass(100 * kMs);
+    loop.clock.begin_wait(task, WaitKind::kExecution);
+    loop.pass(5 * kMs);
+    loop.clock.begin_wait(task, WaitKind::kThread);
+  }
+  loop.complete(task);
+  loop.end_turn();
+  TimeParts expected;
+  expected[WaitKind::kThread] = 200 * kMs;
+  expected[WaitKind::kExecution] = 10 * kMs;
+  CHECK(loop.take().slow().us.values == expected.values);
+  loop.complete(script);
+  loop.end_turn();
+  CHECK_EQ(loop.take().slow().us[WaitKind::kStripe], 210 * kMs);
+}
+
 TEST_CASE("request clock: a pipeline waits with its first request") {
   TimedLoop loop;
   Session& client = loop.connect();

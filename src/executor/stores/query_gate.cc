@@ -53,7 +53,8 @@ void QueryGate::await_open(Store& store) {
   };
   while (!is_open()) {
     const SignalPointer change = store.next_change();
-    if (is_open() || (task_.may_yield() && task_.await(*change, until_ms))) continue;
+    if (is_open() || (task_.may_yield() && task_.await(WaitKind::kStore, *change, until_ms)))
+      continue;
     return task_.fail(
         std::string(store.takes_over(role_epoch) ? err::kStoreTakesOver : err::kStoreTooStale));
   }
@@ -72,7 +73,7 @@ void QueryGate::await_whole(const StorePointer& store) {
     if (!task_.may_yield() || monotonic_clock_ms() >= until_ms)
       return task_.fail(not_whole(*store) + progress_of(mirror.stats()));
     store->wake();
-    task_.await(*change, until_ms);
+    task_.await(WaitKind::kStore, *change, until_ms);
   }
 }
 

@@ -29,7 +29,7 @@ Task::Task(Context& cx, Args args, const Traits& traits)
   request_ = deferred_.emplace(cx, args).request();
   runs_on = &home().mailbox;
   session().waits_by_choice = false;
-  count_time_as(WaitKind::kExecution);
+  count_time_as(WaitKind::kThread);
   if (!needs_lease(cx.spec)) return;  // Its reply shows no key.
   deferred_->require_lease();
   session().keep_pushes();
@@ -63,9 +63,11 @@ void Task::work_until(int64_t deadline_us) {
 
 // True: the fiber has ended.
 bool Task::resume_fiber() {
+  count_time_as(WaitKind::kExecution);
   const int64_t resumed_us = monotonic_clock_us();
   const bool has_ended = fiber_->resume();
   deferred_->add_work_us(monotonic_clock_us() - resumed_us);
+  if (!has_ended) count_time_as(std::exchange(next_wait_, WaitKind::kThread));
   return has_ended;
 }
 
@@ -124,38 +126,31 @@ void Task::yield_if_slice_over() {
   yield();
 }
 
-void Task::sleep_on(Signal& signal, int64_t until_ms) {
-  home().signals.add(signal, until_ms, [this] { wake(); });
+void Task::sleep_on(WaitKind kind, Signal& signal, int64_t until_ms) {
+  next_wait_ = kind;
+  home().signals.add(signal, until_ms, [this] {
+    count_time_as(WaitKind::kThread);
+    wake();
+  });
   yield();
 }
 
-void Task::count_time_as(WaitKind kind) {
-  if (may_yield()) home().requests.begin_wait(session(), kind);
-}
-
-bool Task::await(Signal& signal, int64_t until_ms) {
+bool Task::await(WaitKind kind, Signal& signal, int64_t until_ms) {
   DEBUG_ASSERT(!is_in_step_);
   if (!may_yield()) return signal.has_fired();
   while (ok() && !signal.has_fired()) {
     const int64_t clock_ms = monotonic_clock_ms();
     if (clock_ms >= until_ms) return false;
-    sleep_on(signal, std::min({until_ms, deadline_ms_, clock_ms + kClientCheckMs}));
+    sleep_on(kind, signal, std::min({until_ms, deadline_ms_, clock_ms + kClientCheckMs}));
   }
   return ok();
-}
-
-bool Task::await_as(WaitKind kind, Signal& signal, int64_t until_ms) {
-  count_time_as(kind);
-  const bool has_fired = await(signal, until_ms);
-  count_time_as(WaitKind::kExecution);
-  return has_fired;
 }
 
 void Task::load(const ReadAhead& reads) {
   DEBUG_ASSERT(may_yield() || reads.empty());
   if (reads.empty() || !ok()) return;
   home().cold->begin(reads);
-  await_as(WaitKind::kTier, *reads.signal());
+  await(WaitKind::kTier, *reads.signal());
 }
 
 // ---- admission
@@ -178,6 +173,7 @@ bool Task::is_admitted() {
   if (!ok()) return false;
   if (const auto reason =
           pause_reason(DispatchStage::kSlice, request_, server, monotonic_clock_ms())) {
+    pause_kind_ = wait_kind_of(*reason);
     if (pause_end_ == nullptr || pause_end_->has_fired()) {
       pause_end_ = std::make_shared<Signal>();
       home().postponed.add(
@@ -195,10 +191,8 @@ bool Task::is_admitted() {
 // A transaction is admitted only once (I36).
 bool Task::admit() {
   DEBUG_ASSERT(!is_in_step_);
-  while (may_yield() && !is_admitted() && ok()) {
-    if (await(*pause_end_, monotonic_clock_ms() + kClientCheckMs))
-      count_time_as(WaitKind::kExecution);
-  }
+  while (may_yield() && !is_admitted() && ok())
+    await(pause_kind_, *pause_end_, monotonic_clock_ms() + kClientCheckMs);
   return ok();
 }
 
@@ -214,10 +208,11 @@ bool Task::with_lock(std::span<Shard* const> shards, const Step& step) {
   for (Shard* shard : shards) locks.push_back(&shard->lock);
   for (bool runs = false; !runs && admit();) {
     // A message lets the loop look at its sockets first.
-    home().mailbox.post_call([this] { submit(this, home().mailbox); });
-    count_time_as(WaitKind::kStripe);
+    home().mailbox.post_call([this] {
+      count_time_as(WaitKind::kStripe);
+      submit(this, home().mailbox);
+    });
     Fiber::yield();  // until execute(), which has the shards
-    count_time_as(WaitKind::kExecution);
     runs = is_admitted();
     if (runs) run_step(shards, step);
     yield();  // until finished(), when they are unlocked

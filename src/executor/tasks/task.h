@@ -9,6 +9,9 @@
 // The first failure is kept, and replaces all that was written to the reply. A task also fails when
 // its client is killed, or when the keys are being replaced. One that may write also fails when the
 // server changes its role. Then no further step runs, and all waits end at once.
+//
+// Only the time on the fiber counts as execution. The task otherwise waits for its thread, unless it
+// has named another kind of wait.
 // Owner: the thread of the command.
 #pragma once
 
@@ -61,10 +64,8 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   // -- Waiting. These functions must not be called inside a step.
   // Yields until the signal fires, the monotonic time `until_ms` comes, or the task fails. Returns
   // true only in the first case. A task that runs in place returns at once, with whether the signal
-  // has fired.
-  bool await(Signal& signal, int64_t until_ms = INT64_MAX);
-  // Like await(), but the time counts as a wait of this kind, and not as execution.
-  bool await_as(WaitKind kind, Signal& signal, int64_t until_ms = INT64_MAX);
+  // has fired. The time counts as a wait of this kind.
+  bool await(WaitKind kind, Signal& signal, int64_t until_ms = INT64_MAX);
   // Waits until these cold values are loaded. REQUIRES: may_yield(), or `reads` is empty.
   void load(const ReadAhead& reads);
   // Waits while the request is paused, and repeats its admission checks. Like the functions below,
@@ -114,8 +115,7 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   void yield_if_slice_over();
   // Yields once, until the signal fires or `until_ms` comes. Unlike await(), it yields even if the
   // task has failed.
-  void count_time_as(WaitKind kind);
-  void sleep_on(Signal& signal, int64_t until_ms);
+  void sleep_on(WaitKind kind, Signal& signal, int64_t until_ms);
   void clear_error() { error_.clear(); }
 
  private:
@@ -125,6 +125,7 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   void execute(Mailbox&) final;
   void finished(Mailbox&) final { wake(); }
   bool resume_fiber();
+  void count_time_as(WaitKind kind) { home().requests.begin_wait(session(), kind); }
   void reply_and_delete();
 
   // -- Functions that run on the fiber
@@ -142,7 +143,9 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   int64_t deadline_ms_ = INT64_MAX, slice_end_us_ = 0;
 
   std::optional<Fiber> fiber_;
-  SignalPointer pause_end_;  // fires when the loop's postponed requests are retried
+  SignalPointer pause_end_;                 // fires when the loop's postponed requests are retried
+  WaitKind pause_kind_ = WaitKind::kPause;  // why it waits for pause_end_
+  WaitKind next_wait_ = WaitKind::kThread;  // what it waits for when the fiber next yields
   bool is_in_step_ = false;
   Effects* step_effects_ = nullptr;
   AwaitedPositions step_positions_;

@@ -69,7 +69,8 @@ void ClusterCoordinator::retry(const std::function<Status()>& attempt) {
       return task_.fail("TRYAGAIN " + outcome.error());
     task_.give_back(task_.bytes() - bytes_before);
     Signal never;
-    task_.await(never, monotonic_clock_ms() + std::min((int64_t{1} << attempts) / 4, kPauseMsMax));
+    task_.await(WaitKind::kIndex, never,
+                monotonic_clock_ms() + std::min((int64_t{1} << attempts) / 4, kPauseMsMax));
   }
 }
 

@@ -94,8 +94,8 @@ bool Masters::tell(const NodeRequest& request) {
   const std::shared_ptr<Exchange> exchange = task_.may_yield() ? send(request) : nullptr;
   if (exchange == nullptr) return false;
   const int64_t now_ms = monotonic_clock_ms();
-  const bool is_done =
-      task_.await(exchange->done, now_ms + std::min(kWaitMs, (task_.deadline_ms() - now_ms) / 2));
+  const bool is_done = task_.await(WaitKind::kIndex, exchange->done,
+                                   now_ms + std::min(kWaitMs, (task_.deadline_ms() - now_ms) / 2));
   exchange->end();
   return is_done;
 }
@@ -138,7 +138,8 @@ std::shared_ptr<Exchange> Masters::send(const NodeRequest& request) {
 // A master that stands still keeps its connections. The wait ends when the cluster gives it up.
 Status Masters::await(Exchange& exchange, int64_t until_ms) {
   constexpr int64_t kLookMs = 100;
-  while (task_.ok() && !task_.await(exchange.done, monotonic_clock_ms() + kLookMs)) {
+  while (task_.ok() &&
+         !task_.await(WaitKind::kIndex, exchange.done, monotonic_clock_ms() + kLookMs)) {
     const std::shared_ptr<const ClusterView> now = task_.server.cluster.cluster->view();
     for (const NodeView* node : asked_) {
       const NodeView* const same = now->find(node->id);
