@@ -23,6 +23,9 @@ from tests.harness.resp import is_error
 HOLD_SECONDS = 0.4
 CLIENTS = 3
 ONE_THREAD = ("--threads", "1", "--enable-debug-command", "yes")
+LIBRARY = """#!lua name=delays
+redis.register_function('append', function(keys) return redis.call('APPEND', keys[1], 'x') end)
+redis.register_function('exists', function(keys) return redis.call('EXISTS', keys[1]) end)"""
 Hold = Callable[[], contextlib.AbstractContextManager[object]]
 
 
@@ -137,6 +140,43 @@ def slow_replica(fixture: HttpFixture) -> Delay:
     return delay(fixture, master, "replicas", "waiting for replicas", put, hold)
 
 
+def catching_up(fixture: HttpFixture, command: str) -> Delay:
+    """The command holds writes until a replica has caught up, which stands still."""
+    master = fixture.server(*ONE_THREAD)
+    replica = fixture.server(*ONE_THREAD, "--replicaof", f"127.0.0.1 {master.port}")
+    replica.await_link()
+    operator = fixture.connect(master)
+    until("the replica is online", lambda: "state=online" in master.text("INFO", "replication"))
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        replica.pause()
+        master.order("SET", "missed", 1)
+        master.order("CONFIG", "SET", "shutdown-timeout", 600)
+        operator.send_requests([(command,)])
+        until("writes are held", lambda: holds_writes(fixture.connect(master), master))
+        yield
+        master.order(command, "ABORT")
+        operator.read()
+        master.order("CONFIG", "SET", "shutdown-timeout", 0)
+        replica.resume()
+
+    return delay(fixture, master, "failover", "waiting for a failover or shutdown", put, hold)
+
+
+def holds_writes(client: Client, server: Observed) -> bool:
+    client.send_requests([("SET", "probe", 1)])
+    return server.info("clients")["blocked_clients"] != "0"
+
+
+def pending_failover(fixture: HttpFixture) -> Delay:
+    return catching_up(fixture, "FAILOVER")
+
+
+def pending_shutdown(fixture: HttpFixture) -> Delay:
+    return catching_up(fixture, "SHUTDOWN")
+
+
 def slow_syncs(fixture: HttpFixture) -> Delay:
     server, switch = with_faults(fixture, disk_switch, "--appendonly", "yes", "--appendfsync", "always")
     return delay(fixture, server, "disk", "waiting for the disk", put, lambda: switch.at(SYNCS_HANG))
@@ -172,14 +212,44 @@ def slow_write_through(fixture: HttpFixture) -> Delay:
     return delay(fixture, server, "store", "waiting for a store", put, lambda: store.holding("EXEC"))
 
 
-def slow_tier(fixture: HttpFixture) -> Delay:
+def slow_entry_processor(fixture: HttpFixture) -> Delay:
+    store = OwnStore(tempfile.mkdtemp(dir=fixture.folder), fixture.endings)
+    server = fixture.server(*ONE_THREAD, "--map", f"key:* {store.fields()} write through store-timeout 10m")
+    server.ask("FUNCTION", "LOAD", LIBRARY)
+    server.order("SET", "key:1", 1)
+    return Delay(server, "store", "waiting for a store", [fixture.connect(server)],
+                 lambda _: ("MAP.FCALL", "append", "MATCH", "key:*"), lambda: store.holding("EXEC"), itertools.count())
+
+
+def with_tier(fixture: HttpFixture) -> tuple[Observed, FaultSwitch]:
     DIRECT_IO.require()
     server, switch = with_faults(fixture, tier_switch, "--tier-dir", ".", "--tier-size", "64mb", "--tier-segment-size",
                                  "256kb", "--map", "key:* tier yes max-size 1mb eviction lru")
     server.order("DEBUG", "TIER", "TIMEOUT", 600_000)
+    return server, switch
+
+
+def slow_tier(fixture: HttpFixture) -> Delay:
+    server, switch = with_tier(fixture)
     fixture.connect(server).call_all([("SET", f"key:{number}", "x" * 4000) for number in range(2000)])
     return delay(fixture, server, "tier", "waiting for cold values", get, lambda: switch.at(TIER_READS_HANG))
 
 
-DELAYS = [slow_command, busy_thread, locked_key, paused_writes, slow_replica, slow_syncs, slow_writes, slow_loads,
-          slow_write_through, slow_tier]
+def slow_backfill(fixture: HttpFixture) -> Delay:
+    server, switch = with_tier(fixture)
+    fixture.connect(server).call_all([("HSET", f"key:{number}", "n", number, "filler", "x" * 4000)
+                                      for number in range(2000)])
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        server.ask("FT.DROPINDEX", "index")
+        with switch.at(TIER_READS_HANG):
+            server.order("FT.CREATE", "index", "SCHEMA", "n", "NUMERIC")
+            yield
+
+    return delay(fixture, server, "index", "waiting for a search index",
+                 lambda _: ("FT.SEARCH", "index", "*", "LIMIT", 0, 0), hold)
+
+
+DELAYS = [slow_command, busy_thread, locked_key, paused_writes, slow_replica, pending_failover, pending_shutdown,
+          slow_syncs, slow_writes, slow_loads, slow_write_through, slow_entry_processor, slow_tier, slow_backfill]

@@ -5,11 +5,12 @@ import re
 import time
 from collections.abc import Callable
 
-from tests.harness import until
+from tests.harness import Client, until
 from tests.harness.fixtures.http import HttpFixture, Observed, parse_metrics
 from tests.harness.marks import long
+from tests.harness.resp import is_error
 
-from .delays import DELAYS, HOLD_SECONDS, ONE_THREAD, Delay
+from .delays import DELAYS, HOLD_SECONDS, LIBRARY, ONE_THREAD, Delay
 from .health import HEALTHY, await_line, line_of
 from .page import Page
 
@@ -80,6 +81,53 @@ def chosen_waits(fixture: HttpFixture) -> None:
         return "cobnut_requests_slow:0\r" in info
 
     until("no request was slow", none_is_slow)
+
+
+def part_us(server: Observed, part: str) -> int:
+    found = re.search(rf"request_part_{part}:usec=(\d+)", server.text("INFO", "requests"))
+    return int(found[1]) if found else 0
+
+
+def check_slices(server: Observed, clients: list[Client], command: str) -> None:
+    def is_split() -> bool:  # A busy machine may stop the test or the server in the wrong place.
+        server.order("CONFIG", "RESETSTAT")
+        for client in clients:
+            client.send_requests([command.split()])
+        for client in clients:
+            assert not is_error(reply := client.read()), reply
+        stats = server.info("commandstats")[f"cmdstat_{command.split()[0].lower()}"]
+        slices_us = int(dict(pair.split("=") for pair in stats.split(","))["usec"])
+        execution_us, thread_us, lock_us = (part_us(server, part) for part in ("execution", "busy_thread", "lock"))
+        print(f"{command}: {slices_us=} {execution_us=} {thread_us=} {lock_us=}", flush=True)
+        return slices_us / 2 <= execution_us <= 2 * slices_us and thread_us > 2 * max(execution_us, lock_us)
+
+    until(f"only the slices of {command} count as execution", is_split)
+
+
+def tasks_take_turns(fixture: HttpFixture) -> None:
+    """commands that run in slices execute for as long as INFO commandstats says, and otherwise wait for their thread"""
+    server = fixture.server(*ONE_THREAD)
+    clients = [fixture.connect(server) for _ in range(12)]
+    server.order("FT.CREATE", "index", "SCHEMA", "group", "TAG")
+    server.ask("FUNCTION", "LOAD", LIBRARY)
+    clients[0].call_all([("HSET", f"key:{number}", "group", number % 50) for number in range(20_000)])
+    for command in ("FT.AGGREGATE index * GROUPBY 1 @group REDUCE COUNT 0", "KEYS *7*7*7*7",
+                    "MAP.FCALL exists MATCH key:*77"):
+        check_slices(server, clients, command)
+
+
+def write_outlives_client(fixture: HttpFixture) -> None:
+    """a paused write still runs after its client has closed the connection, and counts as a wait for the pause"""
+    server = fixture.server(*ONE_THREAD)
+    server.order("CLIENT", "PAUSE", 600_000, "WRITE")
+    with server.connect() as writer:
+        writer.send_requests([("SET", "key", "late")])
+        until("the write waits", lambda: server.info("clients")["blocked_clients"] == "1")
+    assert server.ask("GET", "key") is None
+    server.order("CLIENT", "UNPAUSE")
+    until("the write has run", lambda: server.ask("GET", "key") == b"late")
+    until("the writer is gone", lambda: "cmd=set" not in server.text("CLIENT", "LIST"))
+    assert "request_part_pause:" in server.text("INFO", "requests")
 
 
 def all_findings(fixture: HttpFixture) -> None:
@@ -161,4 +209,5 @@ def browser_findings(fixture: HttpFixture) -> None:
         page.check(server)
 
 
-SCENARIOS = [*map(scenario_of, DELAYS), chosen_waits, all_findings, browser_latency, browser_findings]
+SCENARIOS = [*map(scenario_of, DELAYS), chosen_waits, tasks_take_turns, write_outlives_client, all_findings,
+             browser_latency, browser_findings]
