@@ -10,8 +10,8 @@
 // its client is killed, or when the keys are being replaced. One that may write also fails when the
 // server changes its role. Then no further step runs, and all waits end at once.
 //
-// Only the time on the fiber counts as execution. The task otherwise waits for its thread, unless it
-// has named another kind of wait.
+// Only the time on the fiber counts as execution. The task otherwise waits for its thread, unless
+// it has named another kind of wait.
 // Owner: the thread of the command.
 #pragma once
 
