@@ -9,18 +9,22 @@
 #include "base/text.h"
 #include "main/check/keys/dump_keys.h"
 #include "main/check/keys/estimate.h"
+#include "main/check/keys/memory_limit.h"
 #include "main/check/keys/server_census.h"
 #include "main/check/keys/server_values.h"
 
 namespace cobnut::check {
 namespace {
 
-std::string examples_text(const rdb::UnsupportedKeys::OfType& of_type) {
+std::string name_text(Bytes key) {
   constexpr size_t kNameBytesShown = 60;
+  return quoted_word(key.substr(0, kNameBytesShown)) + (key.size() > kNameBytesShown ? "..." : "");
+}
+
+std::string examples_text(const rdb::UnsupportedKeys::OfType& of_type) {
   std::string text;
   for (const auto& [db, key] : of_type.examples) {
-    text += (text.empty() ? "" : ", ") + quoted_word(Bytes(key).substr(0, kNameBytesShown));
-    if (key.size() > kNameBytesShown) text += "...";
+    text += (text.empty() ? "" : ", ") + name_text(key);
     if (db != 0) text += " in database " + to_text(db);
   }
   return text;
@@ -65,13 +69,36 @@ Table table_of(const std::vector<PrefixEstimate>& estimates, bool has_source_siz
   return table;
 }
 
-Status report_memory(const Census& census, ValueReader& reader, Section& section) {
-  if (census.sample.keys().empty()) return Ok{};
-  Result<std::vector<PrefixEstimate>> estimates = estimate_memory(census, reader);
-  RETURN_IF_ERROR(estimates);
-  if (!estimates->back().bytes_here)
+void report_doubts(const MemoryEstimate& estimate, Section& section) {
+  if (!estimate.prefixes.back().bytes_here)
     section.not_checked("The values of a prefix could not be read, so its memory is unknown.");
-  section.tables.push_back(table_of(*estimates, census.has_all_sizes));
+  std::vector<std::string> gone, doubtful;
+  for (const PrefixEstimate& prefix : estimate.prefixes) {
+    if (prefix.is_gone) gone.push_back(name_text(prefix.label));
+  }
+  if (!gone.empty()) {
+    section.note("The keys of " + listed(gone) +
+                 " were gone before they were read. They count with their size in the source.");
+  }
+  for (const std::string& key : estimate.doubtful_keys) doubtful.push_back(name_text(key));
+  if (!doubtful.empty()) {
+    section.not_checked("The memory of " + listed(doubtful) + " is a rough guess, since the " +
+                        "elements that were read may be unlike the others. Check a dump file.");
+  }
+}
+
+// `masters` is empty for a dump.
+Status report_memory(const Census& census, ValueReader& reader, std::span<KeyNode> masters,
+                     Section& section) {
+  if (census.sample.keys().empty()) return Ok{};
+  Result<MemoryEstimate> estimate = estimate_memory(census, reader);
+  RETURN_IF_ERROR(estimate);
+  report_doubts(*estimate, section);
+  section.tables.push_back(table_of(estimate->prefixes, census.has_all_sizes));
+  for (size_t i = 0; i < masters.size(); i++) {
+    const MasterData data{census.masters[i], estimate->bytes_by_master[i], estimate->expiry_times};
+    compare_with_maxmemory(masters[i].node(), data, section);
+  }
   return Ok{};
 }
 
@@ -99,7 +126,7 @@ Status check_servers(Source& source, const CheckFlags& flags, Section& section) 
   report_types(census, section);
   ServerValues values(masters, section);
   if (!census.sample.keys().empty()) RETURN_IF_ERROR(values.avoid_touching());
-  RETURN_IF_ERROR(report_memory(census, values, section));
+  RETURN_IF_ERROR(report_memory(census, values, masters, section));
   if (values.touched_keys() > 0) {
     section.note("The server has no CLIENT NO-TOUCH for this user, so " +
                  counted(values.touched_keys(), "key") + " now count as recently used.");
@@ -127,7 +154,7 @@ Status check_dump_file(Source& source, Section& section) {
     section.note("The server that wrote the file used " +
                  Cell::bytes(static_cast<int64_t>(file->used_memory)).text + ".");
   }
-  return report_memory(census, dump, section);
+  return report_memory(census, dump, {}, section);
 }
 
 }  // namespace

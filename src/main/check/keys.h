@@ -6,7 +6,7 @@
 
 namespace cobnut::check {
 
-// Writes the section "Keys". It fails only if a connection is lost or the file cannot be read.
+// Writes the section "Keys". It fails only if a server is lost or the file cannot be read.
 Status check_keys(Source& source, const CheckFlags& flags, Report& report);
 
 }  // namespace cobnut::check

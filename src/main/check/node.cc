@@ -35,6 +35,11 @@ std::string cause_of_failed_login(const Answer& error) {
   return "the user or the password is wrong, or the user is off";
 }
 
+// Such an error is about the server's state, and says nothing about the request.
+bool is_out_of_service(const Answer& answer) {
+  return answer.is_error("BUSY ") || answer.is_error("LOADING ") || answer.is_error("MASTERDOWN ");
+}
+
 }  // namespace
 
 Refusal refusal_of(const Answer& answer) {
@@ -130,6 +135,10 @@ Result<std::vector<Answer>> Node::ask_all(std::span<const Words> requests) {
     link_.deadline_ms = monotonic_clock_ms() + kPipelineMsMax;
     Result<std::vector<Answer>> read = exchange(left.first(static_cast<size_t>(count)));
     RETURN_IF_ERROR(read);
+    if (const auto error = std::ranges::find_if(*read, is_out_of_service); error != read->end()) {
+      return Error{address().text() +
+                   " has stopped serving clients: " + printable(error->text, kErrorBytesMax)};
+    }
     int64_t bytes = 0;
     for (Answer& answer : *read) bytes += bytes_of(answers.emplace_back(std::move(answer)));
     keep_rate(count + bytes / kBytesPerCommand);

@@ -2,7 +2,8 @@
 // read_only_commands.h, at a bounded rate. Its calls block. Main thread.
 //
 // A command can fail in two ways. If the server refuses it, the Answer is an error, and the check
-// goes on. If the connection is lost, the Result is an error, which ends the check.
+// goes on. If the connection is lost, or the server serves nobody, as with BUSY, the Result is an
+// error, which ends the check.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,7 @@ enum class Refusal : uint8_t {
   kNone,       // The answer is no error.
   kForbidden,  // The user lacks a permission.
   kUnknown,    // The server has no such command or subcommand, or has renamed it.
-  kOther,      // It is another error, such as WRONGTYPE, MOVED or LOADING.
+  kOther,      // It is another error, such as WRONGTYPE or MOVED.
 };
 Refusal refusal_of(const Answer& answer);
 

@@ -131,11 +131,21 @@ class Discovery {
     source_.is_cluster = !ranges->is_error() || first.info("cluster_enabled") == "1";
     if (ranges->is_error()) section_.refused("Other nodes of a cluster", "CLUSTER SLOTS", *ranges);
     if (ranges->elements.empty()) return take_alone();
-    RETURN_IF_ERROR(add_cluster_nodes(*ranges));
+    if (const Status added = add_cluster_nodes(*ranges); !added.ok())
+      return Error{added.error() + hint_at_plain_ports(first)};
     section_.fine(source_.masters[0].product() + " runs as a cluster of " +
                   counted(std::ssize(source_.masters), "master") + " and " +
                   counted(std::ssize(source_.replicas), "replica") + ".");
     return count_unlisted_nodes(first);
+  }
+
+  // The check does not fall back to those ports, since the password would travel without TLS.
+  std::string hint_at_plain_ports(Node& first) const {
+    if (tls_ == nullptr || !first.is_before("7.2.0")) return "";
+    Result<Answer> setting = first.ask({"CONFIG", "GET", "tls-cluster"});
+    if (!setting.ok() || setting->field("tls-cluster") == "yes") return "";
+    return ". Before Redis 7.2, a cluster with tls-cluster no names only its plain ports, so the "
+           "check needs redis:// and a plain port";
   }
 
   // A range is its first slot, its last slot, its master, and its replicas.

@@ -115,6 +115,40 @@ def test_estimate_of_huge_keys(fixture: SwitchingFixture) -> None:
         assert set(rows) == {"blob", "list", "set", "hash", "zset", "stream", "(total)"}
 
 
+def uneven_keys() -> Iterator[Sequence[object]]:
+    chance = random.Random(1)
+    for i in range(6000):
+        growing, outlying = 30 if i < 600 else 1000, 200_000 if i % 300 == 77 else 100
+        yield "RPUSH", "growing", chance.randbytes(growing)
+        yield "RPUSH", "shrinking", chance.randbytes(5000 if i < 600 else 100)
+        yield "RPUSH", "outliers", chance.randbytes(outlying)
+        yield "HSET", "hash", i, chance.randbytes(outlying)
+        yield "XADD", "stream", "*", "text", chance.randbytes(growing)
+
+
+def test_estimate_of_uneven_keys(fixture: SwitchingFixture) -> None:
+    """the estimate of a huge key holds if its head is unlike the rest, or if it has rare large elements"""
+    for kind in fixture.kinds():
+        source = fixture.source(kind)
+        fill(source, uneven_keys())
+        for name in ("growing", "shrinking", "outliers", "hash", "stream"):
+            alone = fixture.source(kind)
+            alone.order("RESTORE", name, 0, source.ask("DUMP", name))
+            report = fixture.check(alone, "--rate", 1_000_000)
+            assert not report.findings("Keys", "not checked"), report.output
+            expect_import(fixture, save(alone), {name: rows_of(report)["(total)"]["cobnut"]})
+            alone.stop()
+
+
+def test_estimate_admits_doubt(fixture: SwitchingFixture) -> None:
+    """a key that is too uneven for the part that the check may read is not checked"""
+    source = fixture.source()
+    source.ask("EVAL", "for i = 1, 300000 do redis.call('rpush', 'queue', i) end", 0)
+    assert not fixture.check(source).findings("Keys", "not checked")
+    source.order("LSET", "queue", 123_456, "x" * (8 << 20))
+    fixture.check(source, "--rate", 1_000_000).expect("Keys", "not checked", "queue is a rough guess")
+
+
 def test_estimate_with_refusals(fixture: SwitchingFixture) -> None:
     """without DUMP, MEMORY USAGE or SCAN the check says so, and its fallback still holds"""
     chance = random.Random(1)

@@ -5,6 +5,7 @@ import resource
 import subprocess
 import sys
 import time
+from collections.abc import Mapping
 
 from tests.harness import until
 from tests.harness.marks import long, unsanitized
@@ -96,6 +97,38 @@ def test_keys_hidden(fixture: SwitchingFixture) -> None:
         report = fixture.check(f"redis://reader:pw@{source.address}")
         report.expect("Keys", "not checked", *parts)
         assert not report.findings("Keys", "fine"), rules
+
+
+def replies_about_keys(sizes: Mapping[str, int]) -> dict[str, bytes]:
+    """The replies of a server that lists strings of these sizes."""
+    info = f"redis_version:7.0.0\r\ndb0:keys={len(sizes)},expires=0\r\n"
+    names = "".join(f"+{name}\r\n" for name in sizes)
+    replies = {"INFO": f"${len(info)}\r\n{info}\r\n", "SCAN 0 COUNT 500": f"*2\r\n+0\r\n*{len(sizes)}\r\n{names}"}
+    for name, size in sizes.items():
+        replies |= {f"TYPE {name}": "+string\r\n", f"MEMORY USAGE {name}": f":{size}\r\n"}
+    return {request: reply.encode() for request, reply in replies.items()}
+
+
+def test_keys_gone(fixture: SwitchingFixture) -> None:
+    """keys that expire before their values are read count with their size in the source"""
+    for names in (["lock"], [f"lock:{i}" for i in range(20)]):
+        replies = replies_about_keys({"blob": 2 << 20, **dict.fromkeys(names, 500_000)})
+        replies |= {"STRLEN blob": b":2097152\r\n", "PTTL blob": b":-1\r\n"}
+        for name in names:
+            replies |= {f"DUMP {name}": b"$-1\r\n", f"STRLEN {name}": b":0\r\n", f"PTTL {name}": b":-2\r\n"}
+        with fixture.scripted(replies) as url:
+            report = fixture.check(url)
+        report.expect("Keys", "note", "lock", "were gone")
+        assert rows_of(report)["(total)"]["cobnut"] > (2 << 20) + 500_000 * len(names)
+
+
+def test_keys_of_busy_server(fixture: SwitchingFixture) -> None:
+    """a server that stops serving clients during the scan ends the check with its error"""
+    for request, error in (("TYPE key", "BUSY Redis is busy running a script."), ("DUMP key", "BUSY with a function"),
+                           ("SCAN 0 COUNT 500", "LOADING Redis is loading the dataset in memory")):
+        with fixture.scripted({**replies_about_keys({"key": 100}), request: f"-{error}\r\n".encode()}) as url:
+            run = fixture.run_check(url)
+        assert run.returncode == 2 and error in run.stderr and not run.stdout, run
 
 
 def test_keys_only_read(fixture: SwitchingFixture) -> None:

@@ -133,6 +133,18 @@ def test_tls(fixture: SwitchingFixture) -> None:
     expect_failure(fixture.run_check(f"rediss://{server.address}", *trust), "redis://")
 
 
+def test_tls_with_plain_cluster(fixture: SwitchingFixture) -> None:
+    """a Redis 7.0 cluster that names only its plain ports gets the advice to use one"""
+    ours, port = Authority(f"{fixture.folder}/ours"), fixture.free_port()
+    node = fixture.source(flags=["--tls-port", port, *ours.server_flags(), "--tls-cluster", "no",
+                                 "--cluster-enabled", "yes", "--cluster-port", fixture.free_port()])
+    node.order("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+    run = fixture.run_check(f"rediss://{HOST}:{port}", "--tls-ca-cert-file", ours.own.cert,
+                            "--tls-cert-file", ours.client.cert, "--tls-key-file", ours.client.key)
+    expect_failure(run, node.address, "tls-cluster no", "redis:// and a plain port")
+    fixture.check(node).expect("Servers", "fine", "a cluster of 1 master")
+
+
 def test_passwords(fixture: SwitchingFixture) -> None:
     """a password comes from the URL or the environment, and no message repeats it"""
     for kind in fixture.kinds():

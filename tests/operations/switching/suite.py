@@ -7,10 +7,11 @@ import functools
 from tests.harness import Runner, Suite, conda
 from tests.harness.runner import tests_in
 
-from . import configuration, estimates, indexes, keys, permissions, servers, unsupported, usage
+from . import configuration, estimates, indexes, keys, limits, permissions, servers, unsupported, usage
 from .fixture import REDIS_8, VALKEY_9, SwitchingFixture
 
-SUITE = Suite(__doc__, tests_in(servers, usage, configuration, permissions, keys, estimates, unsupported, indexes),
+SUITE = Suite(__doc__,
+              tests_in(servers, usage, configuration, permissions, keys, estimates, limits, unsupported, indexes),
               jobs=2, seconds=60, long_options="--conda")
 
 

@@ -21,11 +21,17 @@ struct DatabaseSize {
 
 int64_t count_keys(std::span<const DatabaseSize> databases);
 
+struct MasterSize {
+  std::vector<DatabaseSize> databases;
+  uint64_t maxmemory = 0;
+};
+
 struct Census {
   int64_t keys() const { return count_keys(databases); }
   void count(const DatabaseSize& more);
 
   std::vector<DatabaseSize> databases;  // the sums of all masters
+  std::vector<MasterSize> masters;      // A dump has none.
   KeySample sample;                     // It has only keys of supported types.
   rdb::UnsupportedKeys unsupported;
   int64_t keys_seen = 0;
@@ -47,6 +53,8 @@ struct FetchedValue {
   double scale = 1;
   double other_bytes = 0;
   int64_t expiry_ms = kNoExpiry;  // a Unix time
+  bool is_gone = false;           // The key has expired or was deleted since the census.
+  bool is_doubtful = false;       // The elements that were read may be unlike the others.
 };
 
 class ValueReader {

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <random>
 #include <utility>
 
 #include "base/numbers.h"
+#include "main/check/keys/element_sizes.h"
 #include "main/check/keys/trial_keyspace.h"
 #include "rdb/codec.h"
 #include "rdb/writer.h"
@@ -17,21 +19,37 @@ namespace {
 constexpr int64_t kElementsAtOnce = 500;
 constexpr int64_t kElementsMaxWithoutSize = 1000;
 constexpr double kPartBytesMax = 256 << 10;  // It bounds the time for which the server is busy.
+constexpr int64_t kPiecesMin = 64;  // A part is read in so many pieces, if it has as many elements.
+constexpr int64_t kElementsMaxOfUneven = 1 << 17;
+// Above these errors, more elements are read, and the result is doubtful.
+constexpr double kGoodError = 0.04, kToleratedError = 0.1;
+
+// A key to read from.
+struct Whole {
+  KeyNode& master;
+  const SampledKey& key;
+  int64_t length;
+  double bytes;  // its memory in the source; 0: not known
+
+  Result<Answer> ask(const Words& request) const { return master.ask(key.db, request); }
+};
 
 struct Elements {
   std::string body;
   int64_t count = 0;
+  ElementSizes sizes = {};
+  double stream_bytes = 0;  // the memory here, only of a stream
 };
 
-using ReadElements = Result<Elements> (*)(KeyNode& master, const SampledKey& key, int64_t count);
+using ReadElements = Result<Elements> (*)(const Whole& whole, int64_t count);
 
 void begin_body(rdb::Writer& out, rdb::ValueType type, size_t count) {
   out.type(type);
   out.length(count);
 }
 
-Result<Elements> read_string(KeyNode& master, const SampledKey& key, int64_t length) {
-  Result<Answer> text = master.ask(key.db, {"GETRANGE", key.name, "0", to_text(length - 1)});
+Result<Elements> read_string(const Whole& whole, int64_t length) {
+  Result<Answer> text = whole.ask({"GETRANGE", whole.key.name, "0", to_text(length - 1)});
   RETURN_IF_ERROR(text);
   if (text->is_error()) return Elements();
   rdb::Writer out(rdb::LongTexts::kPlain);
@@ -40,38 +58,69 @@ Result<Elements> read_string(KeyNode& master, const SampledKey& key, int64_t len
   return Elements{out.take(), length};
 }
 
-Result<Elements> read_list(KeyNode& master, const SampledKey& key, int64_t count) {
-  Result<Answer> range = master.ask(key.db, {"LRANGE", key.name, "0", to_text(count - 1)});
-  RETURN_IF_ERROR(range);
+// It cuts the list into equal stretches, and reads a piece at a random place in each.
+Result<Elements> read_list(const Whole& whole, int64_t count) {
+  const bool is_small = count == whole.length && whole.bytes <= kWholeValueBytesMax;
+  const int64_t pieces =
+      std::max(is_small ? 1 : std::min(count, kPiecesMin), count / kElementsAtOnce);
+  const auto cut = [&](int64_t total, int64_t i) {
+    return total / pieces * i + std::min(i, total % pieces);
+  };
+  std::mt19937_64 random;
+  Elements read;
+  rdb::Writer items(rdb::LongTexts::kPlain);
+  for (int64_t i = 0; i < pieces; i++) {
+    const int64_t size = cut(count, i + 1) - cut(count, i);
+    const int64_t first = std::uniform_int_distribution<int64_t>(
+        cut(whole.length, i), cut(whole.length, i + 1) - size)(random);
+    Result<Answer> range =
+        whole.ask({"LRANGE", whole.key.name, to_text(first), to_text(first + size - 1)});
+    RETURN_IF_ERROR(range);
+    read.sizes.begin_piece();
+    for (const Answer& element : range->elements) {
+      items.text(element.text);
+      read.sizes.add(element.text.size());
+      read.count++;
+    }
+  }
   rdb::Writer out(rdb::LongTexts::kPlain);
-  begin_body(out, rdb::ValueType::kList, range->elements.size());
-  for (const Answer& element : range->elements) out.text(element.text);
-  return Elements{out.take(), std::ssize(range->elements)};
+  begin_body(out, rdb::ValueType::kList, static_cast<size_t>(read.count));
+  out.raw(items.written());
+  read.body = out.take();
+  return read;
 }
 
 using Members = std::map<std::string, std::string>;  // with their values or scores, if any
 
-Result<Members> scan_members(KeyNode& master, const SampledKey& key, int64_t count) {
+Result<Members> scan_members(const Whole& whole, int64_t count, ElementSizes& sizes) {
+  const SampledKey& key = whole.key;
+  const int64_t at_once = whole.bytes <= kWholeValueBytesMax
+                              ? kElementsAtOnce
+                              : std::clamp<int64_t>(count / kPiecesMin, 1, kElementsAtOnce);
   const size_t step = key.type == "set" ? 1 : 2;
   const char* const command = key.type == "set" ? "SSCAN" : key.type == "hash" ? "HSCAN" : "ZSCAN";
   Members members;
   std::string cursor = "0";
   do {
-    const int64_t wanted = std::min(count - std::ssize(members), kElementsAtOnce);
-    Result<Answer> page = master.ask(key.db, {command, key.name, cursor, "COUNT", to_text(wanted)});
+    const int64_t wanted = std::min(count - std::ssize(members), at_once);
+    Result<Answer> page = whole.ask({command, key.name, cursor, "COUNT", to_text(wanted)});
     RETURN_IF_ERROR(page);
     if (page->elements.size() != 2) break;
     cursor = page->elements[0].text;
     const std::vector<Answer>& found = page->elements[1].elements;
-    for (size_t i = 0; i + step <= found.size() && std::ssize(members) < count; i += step)
-      members[found[i].text] = step == 2 ? found[i + 1].text : "";
+    sizes.begin_piece();
+    for (size_t i = 0; i + step <= found.size() && std::ssize(members) < count; i += step) {
+      const std::string& value = members[found[i].text] = step == 2 ? found[i + 1].text : "";
+      sizes.add(found[i].text.size() + value.size());
+    }
   } while (cursor != "0" && std::ssize(members) < count);
   return members;
 }
 
 template <rdb::ValueType kType>
-Result<Elements> read_members(KeyNode& master, const SampledKey& key, int64_t count) {
-  Result<Members> members = scan_members(master, key, count);
+Result<Elements> read_members(const Whole& whole, int64_t count) {
+  ElementSizes sizes;
+  Result<Members> members = scan_members(whole, count, sizes);
   RETURN_IF_ERROR(members);
   rdb::Writer out(rdb::LongTexts::kPlain);
   begin_body(out, kType, members->size());
@@ -80,7 +129,7 @@ Result<Elements> read_members(KeyNode& master, const SampledKey& key, int64_t co
     if (kType == rdb::ValueType::kHash) out.text(value);
     if (kType == rdb::ValueType::kZset2) out.double_binary(parse_double(value).value_or(0));
   }
-  return Elements{out.take(), std::ssize(*members)};
+  return Elements{out.take(), std::ssize(*members), std::move(sizes)};
 }
 
 // An entry is its id, and an array of fields and values.
@@ -94,9 +143,8 @@ void append_entry(StreamValue& stream, const Answer& entry) {
 }
 
 // The RDB form of a stream is too intricate to write here, so a real stream is built and saved.
-Result<Elements> read_stream(KeyNode& master, const SampledKey& key, int64_t count) {
-  Result<Answer> range =
-      master.ask(key.db, {"XRANGE", key.name, "-", "+", "COUNT", to_text(count)});
+Result<Elements> read_stream(const Whole& whole, int64_t count) {
+  Result<Answer> range = whole.ask({"XRANGE", whole.key.name, "-", "+", "COUNT", to_text(count)});
   RETURN_IF_ERROR(range);
   const Options options;
   TrialKeyspace trial(options);
@@ -110,6 +158,7 @@ Result<Elements> read_stream(KeyNode& master, const SampledKey& key, int64_t cou
     return Elements();
   built.stored();
   Elements elements{.count = static_cast<int64_t>(stream->length())};
+  elements.stream_bytes = static_cast<double>(trial.bytes_of("stream"));
   rdb::append_value_body(elements.body, *keyspace.stored(0, name).entry);
   return elements;
 }
@@ -118,13 +167,20 @@ struct ElementType {
   Bytes name;
   const char* length_command;
   ReadElements read;
+  double overhead_max = 0;  // the bytes that the source may need for an element, beside its text
 };
-constexpr ElementType kElementTypes[] = {{"string", "STRLEN", read_string},
-                                         {"list", "LLEN", read_list},
-                                         {"set", "SCARD", read_members<rdb::ValueType::kSet>},
-                                         {"zset", "ZCARD", read_members<rdb::ValueType::kZset2>},
-                                         {"hash", "HLEN", read_members<rdb::ValueType::kHash>},
-                                         {"stream", "XLEN", read_stream}};
+constexpr ElementType kElementTypes[] = {
+    {"string", "STRLEN", read_string},
+    {"list", "LLEN", read_list, 16},
+    {"set", "SCARD", read_members<rdb::ValueType::kSet>, 80},
+    {"zset", "ZCARD", read_members<rdb::ValueType::kZset2>, 130},
+    {"hash", "HLEN", read_members<rdb::ValueType::kHash>, 80},
+    {"stream", "XLEN", read_stream}};
+
+int64_t halved_to(int64_t length, double count_max) {
+  while (length > 0 && static_cast<double>(length) > count_max) length /= 2;
+  return length;
+}
 
 // Returns how many elements to read: all, a half, a quarter and so on. It is 0 if a single element
 // is too large.
@@ -132,14 +188,63 @@ int64_t count_to_read(int64_t length, double bytes) {
   if (bytes > 0 && bytes <= kWholeValueBytesMax) return length;
   const double count_max =
       bytes > 0 ? kPartBytesMax / bytes * static_cast<double>(length) : kElementsMaxWithoutSize;
-  while (static_cast<double>(length) > count_max) length /= 2;
-  return length;
+  return halved_to(length, count_max);
+}
+
+FetchedValue scaled_up(Elements read, const Whole& whole) {
+  return {std::move(read.body),
+          static_cast<double>(whole.length) / static_cast<double>(read.count)};
+}
+
+// Returns by what share an estimate from these elements may be wrong. Elements that are all alike
+// may still have missed rare large ones. Then they explain too little of the source's memory.
+double error_of(const Elements& read, const Whole& whole, const ElementType& type) {
+  constexpr double kAllocationFactorMax = 1.25;
+  if (read.count >= whole.length) return 0;
+  const double explained = static_cast<double>(whole.length) *
+                           (kAllocationFactorMax * read.sizes.mean() + type.overhead_max);
+  const double unexplained_share = whole.bytes > 0 ? 1 - explained / whole.bytes : 0;
+  return std::max(read.sizes.error(whole.length), unexplained_share);
+}
+
+// It reads a larger part in place of `read` if the elements are uneven. A compressed list has more
+// text than memory.
+Result<FetchedValue> refined(Elements read, const Whole& whole, const ElementType& type,
+                             double& spare_bytes) {
+  const double mean =
+      std::max({whole.bytes / static_cast<double>(whole.length), read.sizes.mean(), 1.0});
+  const int64_t count =
+      halved_to(whole.length, std::min<double>(spare_bytes / mean, kElementsMaxOfUneven));
+  if (error_of(read, whole, type) > kGoodError && count > read.count) {
+    Result<Elements> more = type.read(whole, count);
+    RETURN_IF_ERROR(more);
+    spare_bytes -= static_cast<double>(more->body.size());
+    if (more->count > read.count) read = std::move(*more);
+  }
+  const bool is_doubtful = error_of(read, whole, type) > kToleratedError;
+  FetchedValue value = scaled_up(std::move(read), whole);
+  value.is_doubtful = is_doubtful;
+  return value;
+}
+
+// A stream has no positions to read from, but Redis packs it much as Cobnut does. So its memory
+// there shows whether the head is typical, and stands in if it is not.
+FetchedValue calibrated(Elements head, const Whole& whole) {
+  constexpr double kFactorMax = 1.25;
+  const double head_bytes = head.stream_bytes;
+  FetchedValue value = scaled_up(std::move(head), whole);
+  if (value.scale <= 1) return value;
+  value.is_doubtful = whole.bytes == 0;
+  const double factor = whole.bytes / (head_bytes * value.scale);
+  if (value.is_doubtful || (factor >= 1 / kFactorMax && factor <= kFactorMax)) return value;
+  return {.other_bytes = whole.bytes};
 }
 
 }  // namespace
 
 // Huge strings and huge elements take about their own bytes in any server.
-Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, double bytes) {
+Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, double bytes,
+                                   double& spare_bytes) {
   const FetchedValue as_there{.other_bytes = bytes > kWholeValueBytesMax ? bytes : 0};
   const auto* const type = std::ranges::find(kElementTypes, key.type, &ElementType::name);
   if (type == std::end(kElementTypes)) return as_there;
@@ -152,11 +257,12 @@ Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, doubl
     return FetchedValue{.other_bytes = static_cast<double>(length)};
   const int64_t count = is_string ? length : count_to_read(length, bytes);
   if (count == 0) return as_there;
-  Result<Elements> read = type->read(master, key, count);
+  const Whole whole{master, key, length, bytes};
+  Result<Elements> read = type->read(whole, count);
   RETURN_IF_ERROR(read);
   if (read->count == 0) return as_there;
-  return FetchedValue{std::move(read->body),
-                      static_cast<double>(length) / static_cast<double>(read->count)};
+  if (key.type == "stream") return calibrated(std::move(*read), whole);
+  return refined(std::move(*read), whole, *type, spare_bytes);
 }
 
 }  // namespace cobnut::check

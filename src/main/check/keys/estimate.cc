@@ -20,11 +20,9 @@ constexpr double kFetchedBytesMax = 2 << 20;
 // The measured keys of one prefix.
 class PrefixTrial {
  public:
-  // It appends the expiry times of its keys to `expiry_times`.
-  PrefixTrial(const Census& census, std::vector<int64_t>& expiry_times)
-      : trial_(census.options),
-        threshold_(census.sample.threshold()),
-        expiry_times_(expiry_times) {}
+  // It adds the expiry times and the doubtful keys to `whole`.
+  PrefixTrial(const Census& census, MemoryEstimate& whole)
+      : trial_(census.options), threshold_(census.sample.threshold()), whole_(whole) {}
 
   // The keys that come before any other one are again a priority sample.
   Status load(SampledKeys keys, ValueReader& reader) {
@@ -42,6 +40,8 @@ class PrefixTrial {
   }
 
   void measure(PrefixEstimate& estimate) {
+    estimate.is_gone = measured_.empty() && has_gone_keys_;
+    if (estimate.is_gone) estimate.bytes_here = estimate.bytes_compressed = estimate.bytes_there;
     if (measured_.empty()) return;
     const double factor = estimate.keys / static_cast<double>(measured_.size());
     trial_.share_field_names(factor);
@@ -70,13 +70,15 @@ class PrefixTrial {
   }
 
   void add(const SampledKey& key, const FetchedValue& value) {
+    has_gone_keys_ |= value.is_gone;
     if (value.body.empty() && value.other_bytes == 0) return;
     std::optional<std::string> name;
     if (!value.body.empty()) {
       name = trial_.add(key, value);
       if (!name) return;
     }
-    if (value.expiry_ms != kNoExpiry) expiry_times_.push_back(value.expiry_ms);
+    if (value.expiry_ms != kNoExpiry) whole_.expiry_times.push_back(value.expiry_ms);
+    if (value.is_doubtful) whole_.doubtful_keys.push_back(key.name);
     measured_.push_back({&key, std::move(name), value.scale, value.other_bytes});
   }
 
@@ -94,8 +96,9 @@ class PrefixTrial {
 
   TrialKeyspace trial_;
   double threshold_;
-  std::vector<int64_t>& expiry_times_;
+  MemoryEstimate& whole_;
   std::vector<Measured> measured_;
+  bool has_gone_keys_ = false;
 };
 
 PrefixEstimate totals_of(const KeyGroup& group, double threshold) {
@@ -107,6 +110,14 @@ PrefixEstimate totals_of(const KeyGroup& group, double threshold) {
     estimate.bytes_there += key->weight(threshold) * key->bytes;
   }
   return estimate;
+}
+
+// Each master pays for a prefix by its share of the prefix's memory in the source.
+void add_to_masters(const KeyGroup& group, const PrefixEstimate& estimate, double threshold,
+                    std::vector<double>& bytes_by_master) {
+  const double ratio = estimate.bytes_here.value_or(0) / estimate.bytes_there;
+  for (const SampledKey* key : group.keys)
+    bytes_by_master[key->master] += ratio * key->weight(threshold) * key->bytes;
 }
 
 // Each prefix pays for the tables by its number of keys.
@@ -137,19 +148,23 @@ PrefixEstimate sum_of(const std::vector<PrefixEstimate>& estimates, double empty
 
 }  // namespace
 
-Result<std::vector<PrefixEstimate>> estimate_memory(const Census& census, ValueReader& reader) {
-  std::vector<PrefixEstimate> estimates;
-  std::vector<int64_t> expiry_times;
-  for (KeyGroup& group : group_by_prefix(census.sample)) {
-    PrefixEstimate& estimate = estimates.emplace_back(totals_of(group, census.sample.threshold()));
-    PrefixTrial trial(census, expiry_times);
-    RETURN_IF_ERROR(trial.load(std::move(group.keys), reader));
+Result<MemoryEstimate> estimate_memory(const Census& census, ValueReader& reader) {
+  MemoryEstimate whole;
+  whole.bytes_by_master.resize(std::max<size_t>(census.masters.size(), 1));
+  const double threshold = census.sample.threshold();
+  for (const KeyGroup& group : group_by_prefix(census.sample)) {
+    PrefixEstimate& estimate = whole.prefixes.emplace_back(totals_of(group, threshold));
+    PrefixTrial trial(census, whole);
+    RETURN_IF_ERROR(trial.load(group.keys, reader));
     trial.measure(estimate);
+    add_to_masters(group, estimate, threshold, whole.bytes_by_master);
   }
-  const double empty_server = measure_tables({}, {});
-  add_tables(measure_tables(census.databases, expiry_times) - empty_server, estimates);
-  estimates.push_back(sum_of(estimates, empty_server));
-  return estimates;
+  const uint64_t maxmemory = census.options.maxmemory;
+  const double empty_server = measure_tables({}, maxmemory, {});
+  const double tables = measure_tables(census.databases, maxmemory, whole.expiry_times);
+  add_tables(tables - empty_server, whole.prefixes);
+  whole.prefixes.push_back(sum_of(whole.prefixes, empty_server));
+  return whole;
 }
 
 }  // namespace cobnut::check

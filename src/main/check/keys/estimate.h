@@ -16,9 +16,17 @@ struct PrefixEstimate {
   double bytes_there = 0;  // the sum of SampledKey::bytes
   // These two are empty if no value could be read.
   std::optional<double> bytes_here, bytes_compressed;
+  bool is_gone = false;  // Its keys were gone before they were read, so `bytes_there` stands in.
 };
 
-// The last element is the total. Only it includes the memory of an empty server.
-Result<std::vector<PrefixEstimate>> estimate_memory(const Census& census, ValueReader& reader);
+struct MemoryEstimate {
+  // The last one is the total. Only it includes the memory of an empty server.
+  std::vector<PrefixEstimate> prefixes;
+  std::vector<double> bytes_by_master;     // the memory here, without tables and unknown prefixes
+  std::vector<int64_t> expiry_times;       // examples
+  std::vector<std::string> doubtful_keys;  // See FetchedValue::is_doubtful.
+};
+
+Result<MemoryEstimate> estimate_memory(const Census& census, ValueReader& reader);
 
 }  // namespace cobnut::check

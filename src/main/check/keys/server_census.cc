@@ -89,6 +89,7 @@ class MasterCensus {
     census_.keys_seen++;
     census_.has_all_types &= !type.is_error();
     hidden_ += type.is_error() && size.is_error();
+    if (type.is_error("CLUSTERDOWN")) section_.refused("Some keys", "TYPE", type);
     const bool is_gone = type.text == "none" || size.kind == ParsedReply::Kind::kNull;
     if (is_gone || (type.is_error() && size.is_error())) return;
     if (!type.is_error()) key.type = type.text;
@@ -134,24 +135,34 @@ Status read_packing_options(Node& node, Options& options) {
   return Ok{};
 }
 
+Result<uint64_t> read_maxmemory(Node& node) {
+  if (const std::optional<uint64_t> bytes = parse_uint(node.info("maxmemory"))) return *bytes;
+  Result<Answer> setting = node.ask({"CONFIG", "GET", "maxmemory"});
+  RETURN_IF_ERROR(setting);
+  return parse_uint(setting->field("maxmemory")).value_or(0);
+}
+
 }  // namespace
 
 Status take_server_census(std::span<KeyNode> masters, const CheckFlags& flags, Census& census,
                           Section& section) {
-  std::vector<std::vector<DatabaseSize>> databases;
   for (KeyNode& master : masters) {
     auto listed = list_databases(master);
     RETURN_IF_ERROR(listed);
     census.has_all_types &= listed->has_value() && !master.refused().contains("SELECT");
-    databases.push_back(listed->value_or(std::vector<DatabaseSize>()));
-    for (const DatabaseSize& database : databases.back()) census.count(database);
+    Result<uint64_t> maxmemory = read_maxmemory(master.node());
+    RETURN_IF_ERROR(maxmemory);
+    census.masters.push_back({listed->value_or(std::vector<DatabaseSize>()), *maxmemory});
+    for (const DatabaseSize& database : census.masters.back().databases) census.count(database);
   }
   if (census.keys() == 0) return Ok{};
   RETURN_IF_ERROR(read_packing_options(masters[0].node(), census.options));
+  census.options.maxmemory = census.masters[0].maxmemory;  // as in the printed file
   const double share = static_cast<double>(flags.sample) / static_cast<double>(census.keys());
   for (size_t i = 0; i < masters.size(); i++) {
     MasterCensus counter(masters[i], i, census, section);
-    RETURN_IF_ERROR(counter.run(databases[i], flags.is_full_scan ? 1 : std::min(share, 1.0)));
+    RETURN_IF_ERROR(
+        counter.run(census.masters[i].databases, flags.is_full_scan ? 1 : std::min(share, 1.0)));
   }
   return Ok{};
 }

@@ -12,6 +12,10 @@
 namespace cobnut::check {
 namespace {
 
+// MEMORY USAGE looks at so many elements, or nodes of a list or stream. It takes milliseconds.
+constexpr int64_t kUsageSamplesMax = 50'000;
+constexpr double kSpareBytesMax = 32 << 20;
+
 bool is_small(double bytes) { return bytes > 0 && bytes <= kWholeValueBytesMax; }
 
 }  // namespace
@@ -27,6 +31,7 @@ Status ServerValues::avoid_touching() {
 
 Result<std::vector<FetchedValue>> ServerValues::fetch(std::span<const SampledKey* const> keys) {
   std::vector<FetchedValue> values(keys.size());
+  spare_bytes_ = kSpareBytesMax;
   std::map<std::pair<size_t, int>, std::vector<Wanted>> by_database;
   for (size_t i = 0; i < keys.size(); i++) {
     const SampledKey& key = *keys[i];
@@ -43,22 +48,21 @@ Status ServerValues::fetch_from(KeyNode& master, int db, std::span<Wanted> wante
   RETURN_IF_ERROR(dump_small(master, db, wanted));
   for (const Wanted& each : wanted) {
     if (!each.value->body.empty()) continue;
-    Result<FetchedValue> value = read_elements(master, *each.key, each.bytes);
+    Result<FetchedValue> value = read_elements(master, *each.key, each.bytes, spare_bytes_);
     RETURN_IF_ERROR(value);
     *each.value = std::move(*value);
   }
   return read_expiry_times(master, db, wanted);
 }
 
-// MEMORY USAGE has looked at five elements, so it may have missed a huge one. A key that seems
-// small has few elements, and looking at all of them is cheap.
+// MEMORY USAGE has looked at five elements, so it may have missed a huge one.
 Status ServerValues::confirm_sizes(KeyNode& master, int db, std::span<Wanted> wanted) {
   std::vector<Wanted*> asked;
   std::vector<Words> requests;
   for (Wanted& each : wanted) {
-    if (!is_small(each.bytes) || each.key->type == "string") continue;
+    if (each.bytes == 0 || each.key->type == "string") continue;
     asked.push_back(&each);
-    requests.push_back({"MEMORY", "USAGE", each.key->name, "SAMPLES", "0"});
+    requests.push_back({"MEMORY", "USAGE", each.key->name, "SAMPLES", to_text(kUsageSamplesMax)});
   }
   Result<std::vector<Answer>> sizes = master.ask_all(db, requests);
   RETURN_IF_ERROR(sizes);
@@ -103,11 +107,13 @@ std::string ServerValues::body_of(const Answer& payload, const SampledKey& key) 
 
 Status ServerValues::read_expiry_times(KeyNode& master, int db, std::span<Wanted> wanted) {
   constexpr int64_t kTtlMsMax = int64_t{1} << 45;  // a thousand years
+  constexpr int64_t kTtlOfMissingKey = -2;
   std::vector<Words> requests;
   for (const Wanted& each : wanted) requests.push_back({"PTTL", each.key->name});
   Result<std::vector<Answer>> ttls = master.ask_all(db, requests);
   RETURN_IF_ERROR(ttls);
   for (size_t i = 0; i < wanted.size(); i++) {
+    wanted[i].value->is_gone = (*ttls)[i].integer == kTtlOfMissingKey;
     if (const int64_t ttl_ms = (*ttls)[i].integer; ttl_ms > 0)
       wanted[i].value->expiry_ms = wall_clock_ms() + std::min(ttl_ms, kTtlMsMax);
   }

@@ -41,6 +41,7 @@ class ServerValues final : public ValueReader {
   Section& section_;
   std::vector<bool> touches_;  // for each master
   int64_t touched_keys_ = 0;
+  double spare_bytes_ = 0;  // what this call of fetch() may still read of uneven values
 };
 
 }  // namespace cobnut::check

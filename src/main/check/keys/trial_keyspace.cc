@@ -109,11 +109,14 @@ size_t TrialKeyspace::compress(double factor) {
 
 // It fills one shard with dummy keys, and multiplies. A large shard is halved, with its slots,
 // until it is cheap to fill.
-double measure_tables(std::span<const DatabaseSize> databases,
+double measure_tables(std::span<const DatabaseSize> databases, uint64_t maxmemory,
                       std::span<const int64_t> expiry_times) {
   constexpr int64_t kDummyKeysMax = 1 << 16;
   constexpr size_t kDatabasesMax = 1024;  // Further ones share tables in the trial.
-  auto parts = static_cast<int64_t>(shard_count(Options(), available_cpus()));
+  Options options;
+  options.maxmemory = maxmemory;
+  const size_t threads = loop_count(options.threads, available_cpus(), maxmemory);
+  auto parts = static_cast<int64_t>(shard_count(options, threads));
   while (count_keys(databases) / parts > kDummyKeysMax) parts *= 2;
   const size_t tables = std::clamp<size_t>(databases.size(), 1, kDatabasesMax);
   const auto slots = static_cast<uint32_t>(std::max<int64_t>(kSlots / parts, 1));

@@ -42,8 +42,8 @@ class TrialKeyspace {
 };
 
 // Returns the memory of the hash tables, timers and lock stripes of a server on this machine with
-// such databases. `expiry_times` has examples.
-double measure_tables(std::span<const DatabaseSize> databases,
+// such databases. `maxmemory` decides its number of stripes. `expiry_times` has examples.
+double measure_tables(std::span<const DatabaseSize> databases, uint64_t maxmemory,
                       std::span<const int64_t> expiry_times);
 
 }  // namespace cobnut::check
