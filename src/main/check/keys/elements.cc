@@ -142,17 +142,28 @@ void append_entry(StreamValue& stream, const Answer& entry) {
     stream.append(*id, pairs, StreamLimits());
 }
 
+Status append_head(StreamValue& stream, const Whole& whole, int64_t count) {
+  for (int64_t left = count; left > 0 && stream.last_id() != kStreamIdMax;
+       left -= kElementsAtOnce) {
+    const std::string from(StreamIdText().of(stream.last_id().next()));
+    Result<Answer> range = whole.ask(
+        {"XRANGE", whole.key.name, from, "+", "COUNT", to_text(std::min(left, kElementsAtOnce))});
+    RETURN_IF_ERROR(range);
+    if (range->elements.empty()) break;
+    for (const Answer& entry : range->elements) append_entry(stream, entry);
+  }
+  return Ok{};
+}
+
 // The RDB form of a stream is too intricate to write here, so a real stream is built and saved.
 Result<Elements> read_stream(const Whole& whole, int64_t count) {
-  Result<Answer> range = whole.ask({"XRANGE", whole.key.name, "-", "+", "COUNT", to_text(count)});
-  RETURN_IF_ERROR(range);
   const Options options;
   TrialKeyspace trial(options);
   Keyspace& keyspace = trial.keyspace();
   auto* const stream = new StreamValue(keyspace.heap());
   rdb::Loaded built(keyspace);
   built.value = {.type = Type::kStream, .encoding = Encoding::kStream, .collection = stream};
-  for (const Answer& entry : range->elements) append_entry(*stream, entry);
+  RETURN_IF_ERROR(append_head(*stream, whole, count));
   const Key name{Bytes("stream")};
   if (keyspace.put(0, name, Found(), built.value, kNoExpiry, Event::kNone) != WriteResult::kOk)
     return Elements();
@@ -196,11 +207,21 @@ FetchedValue scaled_up(Elements read, const Whole& whole) {
           static_cast<double>(whole.length) / static_cast<double>(read.count)};
 }
 
+// A stream has no positions to read from, but Redis packs it much as Cobnut does. So its memory
+// there shows whether the head is typical. Pending entries can hide that it is.
+bool is_typical(const Elements& head, const Whole& whole) {
+  constexpr double kFactorMax = 1.25;
+  const double factor = (whole.bytes / static_cast<double>(whole.length)) /
+                        (head.stream_bytes / static_cast<double>(head.count));
+  return factor >= 1 / kFactorMax && factor <= kFactorMax;
+}
+
 // Returns by what share an estimate from these elements may be wrong. Elements that are all alike
 // may still have missed rare large ones. Then they explain too little of the source's memory.
 double error_of(const Elements& read, const Whole& whole, const ElementType& type) {
   constexpr double kAllocationFactorMax = 1.25;
   if (read.count >= whole.length) return 0;
+  if (type.name == "stream") return whole.bytes == 0 || is_typical(read, whole) ? 0 : 1;
   const double explained = static_cast<double>(whole.length) *
                            (kAllocationFactorMax * read.sizes.mean() + type.overhead_max);
   const double unexplained_share = whole.bytes > 0 ? 1 - explained / whole.bytes : 0;
@@ -222,22 +243,11 @@ Result<FetchedValue> refined(Elements read, const Whole& whole, const ElementTyp
     if (more->count > read.count) read = std::move(*more);
   }
   const bool is_doubtful = error_of(read, whole, type) > kToleratedError;
+  if (is_doubtful && type.name == "stream")
+    return FetchedValue{.other_bytes = whole.bytes, .is_doubtful = true};
   FetchedValue value = scaled_up(std::move(read), whole);
   value.is_doubtful = is_doubtful;
   return value;
-}
-
-// A stream has no positions to read from, but Redis packs it much as Cobnut does. So its memory
-// there shows whether the head is typical, and stands in if it is not.
-FetchedValue calibrated(Elements head, const Whole& whole) {
-  constexpr double kFactorMax = 1.25;
-  const double head_bytes = head.stream_bytes;
-  FetchedValue value = scaled_up(std::move(head), whole);
-  if (value.scale <= 1) return value;
-  value.is_doubtful = whole.bytes == 0;
-  const double factor = whole.bytes / (head_bytes * value.scale);
-  if (value.is_doubtful || (factor >= 1 / kFactorMax && factor <= kFactorMax)) return value;
-  return {.other_bytes = whole.bytes};
 }
 
 }  // namespace
@@ -261,7 +271,6 @@ Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, doubl
   Result<Elements> read = type->read(whole, count);
   RETURN_IF_ERROR(read);
   if (read->count == 0) return as_there;
-  if (key.type == "stream") return calibrated(std::move(*read), whole);
   return refined(std::move(*read), whole, *type, spare_bytes);
 }
 
