@@ -29,7 +29,8 @@ struct Whole {
   KeyNode& master;
   const SampledKey& key;
   int64_t length;
-  double bytes;  // its memory in the source; 0: not known
+  double bytes;           // its memory in the source; 0: not known
+  double text_bytes_max;  // Reading a stream ends after so much text.
 
   Result<Answer> ask(const Words& request) const { return master.ask(key.db, request); }
 };
@@ -132,25 +133,30 @@ Result<Elements> read_members(const Whole& whole, int64_t count) {
   return Elements{out.take(), std::ssize(*members), std::move(sizes)};
 }
 
-// An entry is its id, and an array of fields and values.
-void append_entry(StreamValue& stream, const Answer& entry) {
-  if (entry.elements.size() != 2) return;
+// An entry is its id, and an array of fields and values. Returns the bytes of those.
+size_t append_entry(StreamValue& stream, const Answer& entry) {
+  if (entry.elements.size() != 2) return 0;
   const std::optional<StreamId> id = parse_stream_id(entry.elements[0].text, 0);
   std::vector<Bytes> pairs;
-  for (const Answer& text : entry.elements[1].elements) pairs.emplace_back(text.text);
+  size_t bytes = 0;
+  for (const Answer& text : entry.elements[1].elements)
+    bytes += pairs.emplace_back(text.text).size();
   if (id && *id > stream.last_id() && !pairs.empty() && pairs.size() % 2 == 0)
     stream.append(*id, pairs, StreamLimits());
+  return bytes;
 }
 
 Status append_head(StreamValue& stream, const Whole& whole, int64_t count) {
-  for (int64_t left = count; left > 0 && stream.last_id() != kStreamIdMax;
+  double bytes_left = whole.text_bytes_max;
+  for (int64_t left = count; left > 0 && bytes_left > 0 && stream.last_id() != kStreamIdMax;
        left -= kElementsAtOnce) {
     const std::string from(StreamIdText().of(stream.last_id().next()));
     Result<Answer> range = whole.ask(
         {"XRANGE", whole.key.name, from, "+", "COUNT", to_text(std::min(left, kElementsAtOnce))});
     RETURN_IF_ERROR(range);
     if (range->elements.empty()) break;
-    for (const Answer& entry : range->elements) append_entry(stream, entry);
+    for (const Answer& entry : range->elements)
+      bytes_left -= static_cast<double>(append_entry(stream, entry));
   }
   return Ok{};
 }
@@ -229,11 +235,13 @@ double error_of(const Elements& read, const Whole& whole, const ElementType& typ
 }
 
 // It reads a larger part in place of `read` if the elements are uneven. A compressed list has more
-// text than memory.
+// text than memory. A stream's memory may be that of its pending entries, so its head decides.
 Result<FetchedValue> refined(Elements read, const Whole& whole, const ElementType& type,
                              double& spare_bytes) {
-  const double mean =
-      std::max({whole.bytes / static_cast<double>(whole.length), read.sizes.mean(), 1.0});
+  const double memory_of_each = type.name == "stream"
+                                    ? read.stream_bytes / static_cast<double>(read.count)
+                                    : whole.bytes / static_cast<double>(whole.length);
+  const double mean = std::max({memory_of_each, read.sizes.mean(), 1.0});
   const int64_t count =
       halved_to(whole.length, std::min<double>(spare_bytes / mean, kElementsMaxOfUneven));
   if (error_of(read, whole, type) > kGoodError && count > read.count) {
@@ -267,7 +275,7 @@ Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, doubl
     return FetchedValue{.other_bytes = static_cast<double>(length)};
   const int64_t count = is_string ? length : count_to_read(length, bytes);
   if (count == 0) return as_there;
-  const Whole whole{master, key, length, bytes};
+  const Whole whole{master, key, length, bytes, std::max<double>(spare_bytes, kWholeValueBytesMax)};
   Result<Elements> read = type->read(whole, count);
   RETURN_IF_ERROR(read);
   if (read->count == 0) return as_there;
