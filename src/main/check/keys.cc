@@ -69,7 +69,7 @@ Table table_of(const std::vector<PrefixEstimate>& estimates, bool has_source_siz
   return table;
 }
 
-void report_doubts(const MemoryEstimate& estimate, Section& section) {
+void report_warnings(const MemoryEstimate& estimate, Section& section) {
   if (!estimate.prefixes.back().bytes_here)
     section.not_checked("The values of a prefix could not be read, so its memory is unknown.");
   std::vector<std::string> gone, doubtful;
@@ -93,7 +93,7 @@ Status report_memory(const Census& census, ValueReader& reader, std::span<KeyNod
   if (census.sample.keys().empty()) return Ok{};
   Result<MemoryEstimate> estimate = estimate_memory(census, reader);
   RETURN_IF_ERROR(estimate);
-  report_doubts(*estimate, section);
+  report_warnings(*estimate, section);
   section.tables.push_back(table_of(estimate->prefixes, census.has_all_sizes));
   for (size_t i = 0; i < masters.size(); i++) {
     const MasterData data{census.masters[i], estimate->bytes_by_master[i], estimate->expiry_times};

@@ -1,10 +1,10 @@
 #include "main/check/keys/memory_limit.h"
 
 #include <algorithm>
-#include <cmath>
 #include <string>
 
 #include "base/numbers.h"
+#include "main/check/keys/source_memory.h"
 #include "main/check/keys/trial_keyspace.h"
 
 namespace cobnut::check {
@@ -14,8 +14,6 @@ constexpr double kFullShare = 0.9;        // A cache that uses so much of its li
 constexpr double kCacheExcessMax = 1.25;  // A full cache may need so many times its limit here.
 constexpr double kRoomForError = 1.1;     // The advised limit is so many times the estimate.
 constexpr uint64_t kMegabyte = 1 << 20;
-
-std::string size_text(double bytes) { return Cell::bytes(std::llround(bytes)).text; }
 
 double memory_under(uint64_t maxmemory, const MasterData& data) {
   return data.bytes + measure_tables(data.size.databases, maxmemory, data.expiry_times);

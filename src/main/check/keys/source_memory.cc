@@ -15,9 +15,9 @@ constexpr double kBucketBytes = 12, kExpiryBytes = 36;
 // list.
 constexpr double kToleratedShare = 0.15, kToleratedBytes = 4 << 20;
 
-std::string size_text(double bytes) { return Cell::bytes(std::llround(bytes)).text; }
-
 }  // namespace
+
+std::string size_text(double bytes) { return Cell::bytes(std::llround(bytes)).text; }
 
 SourceMemory::SourceMemory(const Node& master) : address_(master.address().text()) {
   const auto bytes_of = [&](const char* field) {

@@ -28,4 +28,6 @@ class SourceMemory {
   double keys_ = 0;
 };
 
+std::string size_text(double bytes);  // as a table of the report shows it
+
 }  // namespace cobnut::check
