@@ -104,7 +104,7 @@ Status HistoryWriter::open_history() {
   Result<std::optional<Backlog>> backlog = inherit();
   RETURN_IF_ERROR(backlog);
   if (*backlog) {
-    begin_with(std::move(**backlog));
+    begin_with(**backlog);
   } else {
     begin_base();
   }

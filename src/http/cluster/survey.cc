@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "config/console_address.h"
 #include "resp/request_encoder.h"
+#include "server_state/cluster.h"
 #include "settings/digests.h"
 #include "settings/keeper.h"
 

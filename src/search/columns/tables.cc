@@ -128,9 +128,9 @@ std::vector<std::string> unfillable_fields(const Definition& definition, const T
     const std::string cause = column != nullptr ? misfit_of(field, *column)
                               : is_absent       ? absence_of(field, table)
                                                 : "";
-    if (!cause.empty())
-      warnings.push_back("no row can fill the field " + name_in_warning(field.name) + of_index +
-                         cause);
+    if (cause.empty()) continue;
+    warnings.push_back("no row can fill the field " + name_in_warning(field.name));
+    warnings.back().append(of_index).append(cause);
   }
   return warnings;
 }
