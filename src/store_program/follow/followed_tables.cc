@@ -211,7 +211,7 @@ MaybeFailure FollowedTables::plan_paths(bool has_grants) {
   for (const auto& [path, queries] : lookup_plan_.queries) {
     for (const LookupPlan::Query& query : queries) connection_.send_description(query.sql);
   }
-  const MaybeFailure failure = finish();
+  MaybeFailure failure = finish();
   if (!failure || failure->cause != Failure::kFailed) return failure;
   return misconfigured("a path in follow-tables cannot be looked up: " + failure->text);
 }

@@ -73,12 +73,13 @@ void ForeignKeys::warn() const {
   const std::set<uint32_t> wrong = tables_with_wrong_key();
   Items proposed = propose(wrong);
   for (const TableAndKey& each : list_.tables) {
-    const std::string name = as_list_text(each), advice = suggestion(proposed[each.oid]);
+    const std::string advice = suggestion(proposed[each.oid]);
     if (wrong.contains(each.oid)) {
-      warn_operator(name + " in follow-tables seems not to spell the map's key, so keys may stay" +
-                    " stale" + advice);
+      warn_operator(as_list_text(each) +
+                    " in follow-tables seems not to spell the map's key, so keys may stay stale" +
+                    advice);
     } else if (each.key.empty() && !advice.empty()) {
-      warn_operator("each change of " + name + " affects all keys" + advice);
+      warn_operator("each change of " + as_list_text(each) + " affects all keys" + advice);
     }
   }
 }

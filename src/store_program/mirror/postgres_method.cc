@@ -97,6 +97,7 @@ std::string find_unreported_read(const Settings& settings, const SqlTable& table
                                  const ViewWalk::Read& top, const ViewWalk& walk,
                                  CatalogReader& reader) {
   std::vector<std::string> key;
+  key.reserve(table.key.columns.size());
   for (const Column& column : table.key.columns) key.push_back(column.name);
   std::vector<Listing> listings;
   if (!settings.follow_tables.empty()) listings = find_listings(settings.follow_tables, reader);

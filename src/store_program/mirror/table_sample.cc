@@ -55,17 +55,18 @@ struct SampledRows {
     for (const std::string& key : keys) loaded[key];
     if (auto failure = reads.load(loaded)) return failure;
     for (const auto& [key, row] : loaded) {
+      // With an expiry column, an absent row may have expired.
+      const bool is_empty =
+          row ? settings.has_hashes() && row->fields.empty() : settings.columns.expiry.empty();
       if (row && row->failure) {
         failing.add(weight, printable(key, 100) + " (" + row->failure->text + ")");
-      } else if (row && settings.has_hashes() && row->fields.empty()) {
+      } else if (is_empty) {
         empty.add(weight, printable(key, 100));
       } else if (row) {
         size_t size = key.size() + 1 + (settings.has_hashes() ? 0 : row->value.size() + 1);
         for (const auto& [name, value] : row->fields) size += value.size() + 1;
         rows += weight;
         bytes += weight * static_cast<double>(size + (row->expires_ms ? sizeof(int64_t) : 0));
-      } else if (settings.columns.expiry.empty()) {  // otherwise it may have expired
-        empty.add(weight, printable(key, 100));
       }
     }
     return {};

@@ -46,6 +46,7 @@ bool is_word_among(const TreeNode& node, std::span<const Bytes> words) {
 }
 
 // Skips the casts that keep the text of a value.
+const TreeNode& without_casts(TreeNode&&) = delete;  // The result would dangle.
 const TreeNode& without_casts(const TreeNode& node) {
   if (node.type == "RELABELTYPE" || node.type == "COERCETODOMAIN" || node.type == "COLLATEEXPR" ||
       (node.type == "COERCEVIAIO" && is_word_among(node["arg"]["vartype"], kIntegerTypes)))

@@ -40,7 +40,7 @@ class PostgresDialect final : public SqlDialect {
       return "(SELECT " + sql_parameter(i) + cast + ")" + cast;
     };
     const std::string arrays = sql_list(key.size(), ", ", array);
-    const std::string is_listed = "(" + names(key) + ") IN (SELECT * FROM unnest(" + arrays + "))";
+    std::string is_listed = "(" + names(key) + ") IN (SELECT * FROM unnest(" + arrays + "))";
     // PostgreSQL pushes no join into a view that groups, but it does push a list for each column.
     // IS TRUE makes the join a filter. Otherwise an index might get all lists again for each key.
     if (use == Use::kLoadOfGroups) {
