@@ -12,6 +12,8 @@ from tests.harness.resp import is_error
 from .terminal import STEP, Terminal
 
 PAGE = "docs/operating/slow.md"
+# These remedies end something. The server of the test has nothing in progress, and says so.
+IDLE_REPLIES = {"FAILOVER ABORT": "ERR No failover in progress.", "SHUTDOWN ABORT": "ERR No shutdown in progress."}
 
 
 def without_numbers(text: str) -> str:
@@ -41,7 +43,8 @@ def test_slow_remedies(fixture: Fixture) -> None:
     flags = ["--http-port", (http_port := fixture.free_port()), "--map", f"user:* store unix:{fixture.folder}/none"]
     with fixture.running(flags) as server:
         for command in commands:
-            assert not is_error(reply := server.ask(*shlex.split(command))), (command, reply)
+            reply = server.ask(*shlex.split(command))
+            assert reply == IDLE_REPLIES[command] if command in IDLE_REPLIES else not is_error(reply), (command, reply)
         until("the HTTP port answers", lambda: answers(http_port, "/metrics"))
         metrics = request(http_port, "/metrics").body.decode()
     parts = set(re.findall(r'cobnut_request_part_seconds_total{part="(\w+)"}', metrics))
