@@ -3,27 +3,33 @@
 It measures the fill while a client misses in another map, the time until a search shows a commit, and an UPDATE of all
 rows. The extra memory is the resident memory of the server and of cobnut-store, less that of the empty server, and less
 the bytes that MAP.STATS and INFO count for the keys and the index. So it includes the index's queue, and fragmentation.
+Last, the master of a group of three is killed, and a client times the first search after the first write.
 """
 import contextlib
 import itertools
 import pathlib
 import statistics
+import time
 from collections.abc import Callable
 
-from tests.harness import Client, resp, stores, until
+from tests.harness import Client, Server, resp, stores, until
+from tests.harness.postgres import Postgres
 from tests.harness.requests import fields_of
 from tests.harness.sql_session import SqlSession
 
 from ..compare.run import Run
 from ..kinds import Metered, key
 from ..report.figures import MOST, Figure, Limits, Table
+from .failover import OPTIONS, TIMEOUT_MS, new_group
 from .follow import cost, ms_of
 from .stores import database_with, map_flags
 
 ROW_NAMES = ["mirror"]
 MAP = "item:*"
 ROWS, OTHER_ROWS, COMMITS = 2_000_000, 20_000, 500
-FILL_MUST, EXTRA_MB_MUST, SEARCH_MS_MUST = 50_000, 50, 20
+GROUP_ROWS = 500_000
+SETTLE_SECONDS = 5  # from the end of the fill until the kill
+FILL_MUST, EXTRA_MB_MUST, SEARCH_MS_MUST, FAILOVER_MS_MUST = 50_000, 50, 20, 1000
 POLL_SECONDS, WAIT_SECONDS = 0.02, 600
 TABLE = """
 CREATE TABLE items AS SELECT n AS id, 'nut w' || n % 1000 AS title, 'c' || n % 20 AS color, n % 1000 AS price
@@ -31,6 +37,7 @@ CREATE TABLE items AS SELECT n AS id, 'nut w' || n % 1000 AS title, 'c' || n % 2
 ALTER TABLE items ADD PRIMARY KEY (id);
 ANALYZE items;
 CREATE PUBLICATION cobnut"""
+MIRROR = "columns id,* strip-prefix yes follow yes mirror yes"
 INDEX = "FT.CREATE items PREFIX 1 item: SCHEMA title TEXT NOSTEM color TAG price NUMERIC"
 
 
@@ -104,17 +111,45 @@ def update_figures(probe: Probe, sql: SqlSession, rows: int) -> list[Figure]:
             Figure("peak memory beyond the keys and the index meanwhile: MB", [max(probe.extra_mb)])]
 
 
+def failover_figure(run: Run, database: Postgres, sql: SqlSession, rows: int) -> Figure:
+    def is_whole(member: Server) -> bool:
+        reply = member.ask("FT.SEARCH", "items", "*", "LIMIT", 0, 0)
+        return not resp.is_error(reply) and reply[0] == rows
+
+    def has_index(member: Server) -> bool:
+        return member.ask("DBSIZE") == rows and not int(member.info("search")["search_queue_bytes"])
+
+    def takes_writes(member: Server) -> bool:
+        return bool(member.ask("SET", "written", 1) == b"OK")
+
+    sql.run(f"DROP PUBLICATION cobnut; DROP TABLE items; {TABLE.format(rows=rows)} FOR TABLE items")
+    with new_group(run.ours) as group:
+        members = group.form(3, [*OPTIONS, *map_flags(database, MAP, "items", f"{MIRROR} max-stale 5m")],
+                             timeout_ms=TIMEOUT_MS)
+        master = group.await_whole()
+        master.order(*INDEX.split())
+        others = [member for member in members if member is not master]
+        until("all members have all rows", lambda: is_whole(master) and all(map(has_index, others)), WAIT_SECONDS,
+              POLL_SECONDS)
+        time.sleep(SETTLE_SECONDS)
+        master.kill()
+        until("a member takes writes", lambda: any(map(takes_writes, others)), pause=0.001)
+        ms = ms_of(lambda: until("a search finds all rows", lambda: any(map(is_whole, others)), WAIT_SECONDS, 0.001))
+    return cost(f"after the master of a group with {rows:,} rows is killed: ms from the first write to a search", ms,
+                FAILOVER_MS_MUST)
+
+
 def measure(run: Run) -> Table:
     """The fill begins when the table is published, so the index exists before it."""
     rows = run.at_most(ROWS)
     with (database_with(OTHER_ROWS) as database,
           contextlib.closing(SqlSession(database.address(), database.password)) as sql):
         sql.run(TABLE.format(rows=rows))
-        flags = [*map_flags(database, MAP, "items", "columns id,* strip-prefix yes follow yes mirror yes"),
-                 *map_flags(database, "key:*", "cached")]
+        flags = [*map_flags(database, MAP, "items", MIRROR), *map_flags(database, "key:*", "cached")]
         with run.ours.server(options=flags) as server, server.connect(WAIT_SECONDS) as client:
             client.ok(INDEX)
             probe = Probe(server, client)
             figures = [*fill_figures(probe, sql, rows), *commit_figures(client, sql, run.at_most(COMMITS)),
                        *update_figures(probe, sql, rows)]
+        figures.append(failover_figure(run, database, sql, run.at_most(GROUP_ROWS)))
     return Table("mirror", "Cobnut and PostgreSQL", figures, [f"{rows:,} rows"])
