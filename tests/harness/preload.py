@@ -16,7 +16,7 @@ DUMP_HANGS, DUMP_SLOW = 100, 101
 DISK_WORKS, DISK_FULL, WRITES_FAIL, SYNCS_FAIL, DISK_HANGS, NO_TMPFILE = 0, 1, 2, 3, 4, 6
 KEPT_FULL, KEPT_WRITE_FAILS, KEPT_SYNC_FAILS, KEPT_HANGS, KEPT_NOT_MADE = range(7, 12)
 DISK_SMALL, SYNCS_HANG = 12, 13
-TIER_READS_HANG = 3  # as in tests/support/preload/tier_faults.cc
+TIER_READS_HANG, TIER_WRITES_HANG = 3, 5  # as in tests/support/preload/tier_faults.cc
 
 
 class FaultSwitch:

@@ -1,11 +1,14 @@
 """Servers whose requests a test can delay, one for each kind of wait.
 
-Each has one thread. So once it has answered a later PING, it has read the requests, and their wait lasts HOLD_SECONDS.
+Most have one thread. So once it has answered a later PING, it has read the requests, and their wait lasts HOLD_SECONDS.
 """
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import itertools
+import os
+import pathlib
 import tempfile
 import threading
 import time
@@ -17,7 +20,8 @@ from tests.harness.fixtures.databases import OwnStore
 from tests.harness.fixtures.http import HttpFixture, Observed
 from tests.harness.http_store import HttpStore
 from tests.harness.needs import DIRECT_IO
-from tests.harness.preload import DISK_HANGS, SYNCS_HANG, TIER_READS_HANG, FaultSwitch, disk_switch, tier_switch
+from tests.harness.preload import (DISK_HANGS, SYNCS_HANG, TIER_READS_HANG, TIER_WRITES_HANG, FaultSwitch, disk_switch,
+                                   tier_switch)
 from tests.harness.resp import is_error
 
 HOLD_SECONDS = 0.4
@@ -38,6 +42,7 @@ class Delay(NamedTuple):
     hold: Hold
     numbers: Iterator[int]
     stops_thread: bool = False
+    outlasts_hold: bool = False  # The wait exceeds a second, so the first line reports it while it lasts.
 
     def cause(self) -> list[float]:
         """Delays one request of each client. Returns the seconds that each has waited for its reply."""
@@ -154,7 +159,7 @@ def catching_up(fixture: HttpFixture, command: str) -> Delay:
         master.order("SET", "missed", 1)
         master.order("CONFIG", "SET", "shutdown-timeout", 600)
         operator.send_requests([(command,)])
-        until("writes are held", lambda: holds_writes(fixture.connect(master), master))
+        until("writes are held", lambda: is_held(fixture.connect(master), master, "SET", "probe", 1))
         yield
         master.order(command, "ABORT")
         operator.read()
@@ -164,8 +169,8 @@ def catching_up(fixture: HttpFixture, command: str) -> Delay:
     return delay(fixture, master, "failover", "waiting for a failover or shutdown", put, hold)
 
 
-def holds_writes(client: Client, server: Observed) -> bool:
-    client.send_requests([("SET", "probe", 1)])
+def is_held(client: Client, server: Observed, *request: object) -> bool:
+    client.send_requests([request])
     return server.info("clients")["blocked_clients"] != "0"
 
 
@@ -251,5 +256,97 @@ def slow_backfill(fixture: HttpFixture) -> Delay:
                  lambda _: ("FT.SEARCH", "index", "*", "LIMIT", 0, 0), hold)
 
 
+def slow_demotion(fixture: HttpFixture) -> Delay:
+    """The map is full, and its tier takes no more values."""
+    server, switch = with_tier(fixture)
+    filler, numbers = fixture.connect(server), itertools.count()
+
+    def is_full() -> bool:
+        filler.send_requests([("SET", f"key:filler:{next(numbers)}", "x" * 50_000) for _ in range(10)])
+        return is_held(filler, server, "PING")
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        with switch.at(TIER_WRITES_HANG):
+            until("writes are held", is_full)
+            yield
+
+    return delay(fixture, server, "eviction", "waiting for free memory", put, hold)
+
+
+def slow_migration(fixture: HttpFixture) -> Delay:
+    """MIGRATE closes the slot of its key until the target has answered."""
+    source, _ = fixture.cluster(1, *ONE_THREAD, "--cluster-node-timeout", "60000")
+    target = fixture.server(*ONE_THREAD)
+    operator = fixture.connect(source)
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        source.order("SET", "key", 1)
+        target.order("CLIENT", "PAUSE", 600_000, "WRITE")
+        operator.send_requests([("MIGRATE", "127.0.0.1", target.port, "key", 0, 600_000, "REPLACE")])
+        until("the key is on its way", lambda: target.info("clients")["blocked_clients"] != "0")
+        yield
+        target.order("CLIENT", "UNPAUSE")
+        operator.read()
+
+    return delay(fixture, source, "migration", "waiting for a slot migration", lambda _: ("INCR", "{key}n"), hold)
+
+
+@contextlib.contextmanager
+def stopped_thread(server: Observed, name: str) -> Iterator[None]:
+    """A signal would stop all threads."""
+    seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
+    ptrace = ctypes.CDLL(None).ptrace
+    thread, = (int(path.parent.name) for path in pathlib.Path(f"/proc/{server.pid}/task").glob("*/comm")
+               if path.read_text().strip() == name)
+    assert ptrace(seize, thread, None, None) == ptrace(interrupt, thread, None, None) == 0
+    os.waitpid(thread, any_thread)
+    try:
+        yield
+    finally:
+        ptrace(detach, thread, None, None)
+
+
+def slow_delivery(fixture: HttpFixture) -> Delay:
+    """The subscriber's thread stands still, with more than 64 MB of messages on their way to it."""
+    server = fixture.server("--threads", "8", "--client-output-buffer-limit", "pubsub 0 0 0")
+    publisher = fixture.connect(server)
+    until("no other client is left", lambda: "connected_clients:1\r" in publisher.text("INFO clients"))
+    subscriber = [fixture.connect(server) for _ in range(7)][-1]  # Each client gets the first free thread.
+    subscriber.call("SUBSCRIBE", "news")
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        while subscriber.has_input():  # Reading it afterwards would delay the clients' measurement.
+            subscriber.read()
+        with stopped_thread(server, "loop-7"):
+            publisher.call("PUBLISH", "news", b"x" * (65 << 20))
+            yield
+
+    return delay(fixture, server, "subscribers", "waiting for subscribers", lambda _: ("PUBLISH", "other", "x"), hold)
+
+
+def lapsed_lease(fixture: HttpFixture) -> Delay:
+    """The other masters stand still for longer than the lease, but not for the node timeout."""
+    master, *others, _ = fixture.cluster(3, *ONE_THREAD, "--cluster-node-timeout", "8000")
+    prober = fixture.connect(master)
+    request = ("GET", "b")  # of the first master
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        for other in others:
+            other.pause()
+        until("the lease has lapsed", lambda: is_held(prober, master, *request))
+        yield
+        for other in others:
+            other.resume()
+
+    return delay(fixture, master, "lease", "waiting for the other nodes to confirm this master", lambda _: request,
+                 hold)._replace(outlasts_hold=True)
+
+
 DELAYS = [slow_command, busy_thread, locked_key, paused_writes, slow_replica, pending_failover, pending_shutdown,
-          slow_syncs, slow_writes, slow_loads, slow_write_through, slow_entry_processor, slow_tier, slow_backfill]
+          slow_syncs, slow_writes, slow_loads, slow_write_through, slow_entry_processor, slow_tier, slow_backfill,
+          slow_migration]
+LONG_DELAYS = [slow_demotion, slow_delivery, lapsed_lease]  # These take many seconds, or need ptrace.

@@ -10,7 +10,7 @@ from tests.harness.fixtures.http import HttpFixture, Observed, parse_metrics
 from tests.harness.marks import long
 from tests.harness.resp import is_error
 
-from .delays import DELAYS, HOLD_SECONDS, LIBRARY, ONE_THREAD, Delay
+from .delays import DELAYS, HOLD_SECONDS, LIBRARY, LONG_DELAYS, ONE_THREAD, Delay
 from .health import HEALTHY, await_line, line_of
 from .page import Page
 
@@ -48,8 +48,8 @@ def check_named(delay: Delay) -> None:
     quick = metrics["cobnut_request_seconds_bucket", frozenset({("le", "0.1")})]
     assert metrics["cobnut_request_seconds_count", frozenset()] > quick
 
-    await_line(lambda: line_of(server), f"warning: * in the last * seconds took about *, mostly {delay.words}. *",
-               delay.cause)
+    line = f"warning: * in the last * seconds took about *, mostly {delay.words}. *"
+    await_line(lambda: line_of(server), f"* {delay.words}*" if delay.outlasts_hold else line, delay.cause)
 
 
 def scenario_of(begin: Callable[[HttpFixture], Delay]) -> Callable[[HttpFixture], None]:
@@ -160,7 +160,7 @@ def shown_p99_ms(page: Page) -> float:
 def browser_latency(fixture: HttpFixture) -> None:
     """the console names each kind of wait, and its p99 is within a factor of two of the clients' own; prints both"""
     with Page(fixture) as page:
-        for begin in DELAYS:
+        for begin in DELAYS + LONG_DELAYS:
             delay = begin(fixture)
             page.visit(delay.server, "traffic")
             seconds: list[float] = []
@@ -168,7 +168,7 @@ def browser_latency(fixture: HttpFixture) -> None:
             while time.monotonic() < end:
                 seconds += delay.cause()
             until(f"the page names {delay.part}",
-                  lambda: f"mostly {delay.words}." in page.text("#finding") or not delay.cause())
+                  lambda: delay.words in page.text("#finding") or not delay.cause())
             shown, own = shown_p99_ms(page), 1000 * sorted(seconds)[int(0.99 * len(seconds))]
             print(f"{begin.__name__}: the console's p99 is {shown:.0f} ms, the clients' {own:.0f} ms", flush=True)
             assert own / 2 <= shown <= 2 * own
@@ -209,5 +209,5 @@ def browser_findings(fixture: HttpFixture) -> None:
         page.check(server)
 
 
-SCENARIOS = [*map(scenario_of, DELAYS), chosen_waits, tasks_take_turns, write_outlives_client, all_findings,
-             browser_latency, browser_findings]
+SCENARIOS = [*map(scenario_of, DELAYS), *(long(scenario_of(begin)) for begin in LONG_DELAYS), chosen_waits,
+             tasks_take_turns, write_outlives_client, all_findings, browser_latency, browser_findings]
