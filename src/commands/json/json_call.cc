@@ -11,6 +11,25 @@
 #include "types/json/pack.h"
 
 namespace cobnut {
+namespace {
+
+// In Redis 8.10, `$.o~` selects the member names of the object `$.o`. Here it is the member "o~".
+bool asks_for_names(const json::Path& path, Bytes text, json::Node root, json::Work& work) {
+  if (path.is_legacy || !text.ends_with('~') || work.failed()) return false;
+  text.remove_suffix(1);
+  if (text.ends_with('.')) return false;  // The whole name is "~".
+  bool has_object = false;
+  const auto note = [&](const json::Location& match) {
+    has_object |= match.value.is(json::Kind::kObject);
+  };
+  work.refunded([&] {
+    json::each_match(json::parse_path(text, work, path.dialect), root, work, json::Keep::kAll,
+                     note);
+  });
+  return has_object;
+}
+
+}  // namespace
 
 JsonCall::JsonCall(Context& its_cx, const Args& its_args)
     : Work(!its_cx.client.replays), cx(its_cx), args(its_args) {
@@ -70,6 +89,16 @@ json::Node JsonCall::root_of(const Entry* entry) {
   const json::Node root = json::root_of(*entry);
   allow_for(root.whole_size());
   return root;
+}
+
+json::Nodes JsonCall::read_matches(const json::Path& path, Bytes text, json::Node root) {
+  json::Nodes matches = json::select_values(path, root, *this);
+  if (matches.empty() && asks_for_names(path, text, root, *this)) {
+    refuse(
+        "ERR the operator '~' is not supported: use JSON.OBJKEYS for the names of members, or "
+        "['name~'] for a member whose name ends in '~'");
+  }
+  return matches;
 }
 
 json::Naming JsonCall::naming(const Key& key) const {

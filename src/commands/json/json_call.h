@@ -50,13 +50,16 @@ class JsonCall : public json::Work {
   void refuse_kind(json::Kind wanted, json::Node found);
 
   // -- arguments. After a mistake the call has failed, and the result means nothing.
-  json::Path path(size_t arg_index) {  // the legacy root, if the request is shorter
+  Bytes path_text(size_t arg_index) const {  // the legacy root, if the request is shorter
+    return arg_index < args.size() ? args[arg_index] : ".";
+  }
+  json::Path path(size_t arg_index) {
     using enum json::Dialect;
     // Cobnut's own records mean the same in all dialects.
     const json::Dialect dialect = cx.client.speaks_valkey ? kValkey
                                   : cx.client.replays     ? kRedis
                                                           : kStandard;
-    return json::parse_path(arg_index < args.size() ? args[arg_index] : ".", *this, dialect);
+    return json::parse_path(path_text(arg_index), *this, dialect);
   }
   int64_t integer(size_t arg_index, int64_t if_absent = 0);
   JsonFormat format(Bytes name, Bytes name_of_text);
@@ -69,6 +72,9 @@ class JsonCall : public json::Work {
 
   // The document of an entry, which adds to the budget. Nothing: it is absent, or of another type.
   json::Node root_of(const Entry* entry);
+  // The matches of a read, whose path has this text. It refuses a final `~` that can only mean
+  // "the names of the members".
+  json::Nodes read_matches(const json::Path& path, Bytes text, json::Node root);
   json::Naming naming(const Key& key) const;
   uint32_t depth_max() const {
     return cx.client.replays ? json::kForeignDepthMax : json::kDepthMax;

@@ -72,7 +72,7 @@ bool print_matches(json::Printer& printer, const json::Nodes& matches, bool is_l
 void get_expanded(JsonCall& call, const GetRequest& request, Node root) {
   std::vector<json::Nodes> all;
   for (const auto& [text, path] : request.paths) {
-    if (!call.may_reply(all.emplace_back(json::select_values(path, root, call)))) return;
+    if (!call.may_reply(all.emplace_back(call.read_matches(path, text, root)))) return;
   }
   call.cx.reply.array(all.size());
   for (const json::Nodes& matches : all) {
@@ -89,21 +89,21 @@ void cmd_json_get(JsonCall& call) {
   if (request.format != JsonFormat::kText) return get_expanded(call, request, root);
   json::Buffer text(call.reply_bytes_max());
   json::Printer printer(text, request.layout);
-  const auto print = [&](const json::Path& path) {
-    const json::Nodes matches = json::select_values(path, root, call);
+  const auto print = [&](Bytes name, const json::Path& path) {
+    const json::Nodes matches = call.read_matches(path, name, root);
     const bool may_print = request.is_legacy ? !call.failed() : call.may_reply(matches);
     if (may_print && !print_matches(printer, matches, request.is_legacy))
       call.refuse(err::kJsonNoPath);
   };
   if (request.paths.size() == 1) {
-    print(request.paths[0].second);
+    print(request.paths[0].first, request.paths[0].second);
     return call.reply_text(text);
   }
   printer.open('{');
   for (std::unordered_set<Bytes> seen; const auto& [name, path] : request.paths) {
     if (seen.insert(name).second) {
       printer.begin_member(name);
-      print(path);
+      print(name, path);
     }
   }
   printer.close('}');
@@ -112,7 +112,8 @@ void cmd_json_get(JsonCall& call) {
 
 // A path that may be slow runs once for each key, so a repeated key adds nothing to the budget.
 void cmd_json_mget(JsonCall& call) {
-  const json::Path path = call.path(call.args.size() - 1);
+  const size_t path_index = call.args.size() - 1;
+  const json::Path path = call.path(path_index);
   json::Buffer texts(call.reply_bytes_max());
   json::Printer printer(texts, {});
   std::pmr::vector<std::pair<size_t, size_t>> parts(call.args.key_count(), call.memory());
@@ -124,7 +125,8 @@ void cmd_json_mget(JsonCall& call) {
     if (entry == nullptr || entry->type() != Type::kJson) continue;
     const size_t first = path.is_singular ? i : firsts.try_emplace(key.bytes, i).first->second;
     if (const size_t begin = texts.size(); first == i) {
-      const json::Nodes matches = json::select_values(path, call.root_of(entry), call);
+      const json::Nodes matches =
+          call.read_matches(path, call.args[path_index], call.root_of(entry));
       if (call.may_reply(matches)) print_matches(printer, matches, path.is_legacy);
       parts[i] = {begin, texts.size() - begin};
     } else {
@@ -154,7 +156,7 @@ struct JsonRead {
       : call(its_call),
         path(call.path(path_index)),
         root(call.root_of(call.cx.keys.read(call.args.key()))),
-        matches(root ? json::select_values(path, root, call) : json::Nodes()) {
+        matches(root ? call.read_matches(path, call.path_text(path_index), root) : json::Nodes()) {
     if (path.is_legacy && matches.size() > 1) matches.resize(1);
   }
 

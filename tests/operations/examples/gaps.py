@@ -20,12 +20,31 @@ def test_missing_commands(fixture: Fixture) -> None:
 
 
 def test_missing_paths(fixture: Fixture) -> None:
-    """each missing JSONPath fails or matches nothing, and each path that replaces one matches"""
+    """each missing JSONPath fails, and each path that replaces one matches"""
     rows = re.findall(r"(?m)^\| [^|]* \| `(\$[^`]*)` \|(?: `(\$[^`]*)`)?", manual.read(PAGE).replace("\\|", "|"))
     assert {"$.a.length()", "$.o~"} <= dict(rows).keys(), rows
     with fixture.running() as server:
         server.order("JSON.SET", "j", "$", '{"a":[1,2,[1]],"o":{"x":1}}')
         for missing, instead in rows:
             reply = server.ask("JSON.GET", "j", missing)
-            assert reply == b"[]" if missing.endswith("~") else is_error(reply), (missing, reply)
+            assert is_error(reply), (missing, reply)
             assert not instead or server.ask("JSON.GET", "j", instead) in (b"[1,2]", b"[[1]]"), instead
+
+
+def test_names_operator(fixture: Fixture) -> None:
+    """each read refuses a final ~ after an object, and a member whose name ends in ~ works as any other"""
+    with fixture.running() as server:
+        server.order("JSON.SET", "j", "$", '{"n":1,"o":{"x":1},"a":[{"p":{}}]}')
+        for command in ("GET", "MGET", "TYPE", "OBJKEYS", "ARRLEN", "RESP"):
+            for path in ("$.o~", "$..p~", "$.a[*].p~"):
+                reply = server.ask(f"JSON.{command}", "j", path)
+                assert is_error(reply) and "JSON.OBJKEYS" in str(reply), (command, path, reply)
+        for path in ("$.o[0]~", "$.*~", "$['o']~", "$~", ".o~"):
+            assert is_error(server.ask("JSON.GET", "j", path)), path
+        assert is_error(server.ask("JSON.GET", "j", "$.n", "$.o~"))
+        for path in ("$['o~']", "$.n~", "$.none~", "$.~", "$..~", "$.o~.x"):
+            assert server.ask("JSON.GET", "j", path) == b"[]", path
+        server.order("JSON.SET", "j", "$.o~", "1")
+        assert server.ask("JSON.NUMINCRBY", "j", "$.o~", 1) == b"[2]"
+        assert [server.ask("JSON.GET", "j", path) for path in ("$.o~", "$..o~", ".o~")] == [b"[2]", b"[2]", b"2"]
+        assert [server.ask("JSON.DEL", "j", "$.o~") for _ in range(2)] == [1, 0]
