@@ -6,13 +6,16 @@
 
 namespace cobnut {
 
+inline bool may_publish(Server& server) {
+  const int64_t now_ms = monotonic_clock_ms();
+  return server.leads(now_ms) && !server.pauses_writes(now_ms);
+}
+
 // A pause of writes leaves the record as it is until the next call. So does a busy shard, unless
 // the caller `waits`, which a loop must not.
 inline void publish_record(Server& server, Bytes name, Bytes value, bool waits = false) {
   const auto set = [&](Effects* effects) {  // I20
-    const int64_t now_ms = monotonic_clock_ms();
-    if (server.leads(now_ms) && !server.pauses_writes(now_ms))
-      server.replica_set_records.set(effects, name, value);
+    if (may_publish(server)) server.replica_set_records.set(effects, name, value);
   };
   waits ? with_shard(server, 0, set) : static_cast<void>(try_with_shard(server, 0, set));
 }

@@ -1,7 +1,10 @@
 #include "main/map_digest_check.h"
 
+#include <chrono>
+
 #include "base/log.h"
 #include "executor/publish_record.h"
+#include "executor/stores/former_stores.h"
 #include "server_state/mirror.h"
 #include "settings/requests.h"
 
@@ -16,6 +19,13 @@ bool shares_maps(const Server& server) {
 
 }  // namespace
 
+void adopt_stores_at_start(Server& server) {
+  if (server.cluster.has_bus() || has_current_store_record(server)) return;
+  post_with_all_shards(server, [&server](Effects* effects) {
+    if (!server.replication.is_replica.load()) adopt_current_stores(server, effects);
+  }).wait();
+}
+
 bool remove_ages_of_other_maps(Server& server, bool waits) {
   if (server.maps.digest() == server.replica_set_records.get(Maps::kDigestRecord)) return true;
   bool are_gone = true;
@@ -26,7 +36,22 @@ bool remove_ages_of_other_maps(Server& server, bool waits) {
   return are_gone;
 }
 
+// Returns false while that waits for the shards. This thread does not wait, since a slow script may
+// hold them.
+bool MapDigestCheck::adopt_stores() {
+  if (adoption_.valid() && adoption_.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
+    return false;
+  if (has_current_store_record(server_) || !may_publish(server_)) return true;
+  const auto adopt = [&server = server_](Effects* effects) {
+    if (may_publish(server)) adopt_current_stores(server, effects);
+  };
+  if (try_with_shards(server_, server_.shards.all(), adopt)) return true;
+  adoption_ = post_with_all_shards(server_, adopt);
+  return false;
+}
+
 void MapDigestCheck::tick() {
+  if (!adopt_stores()) return;
   const std::string digest = server_.maps.digest();
   const ReplicationState& replication = server_.replication;
   if (digest == server_.replica_set_records.get(Maps::kDigestRecord)) {

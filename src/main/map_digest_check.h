@@ -1,6 +1,9 @@
 // Compares the maps of a master and its replicas. The master publishes its digest, and a replica
-// warns if its own differs. Owner: the main thread.
+// warns if its own differs. A new master first drops the keys of former stores. Owner: the main
+// thread.
 #pragma once
+
+#include <future>
 
 #include "server_state/server.h"
 
@@ -12,9 +15,16 @@ class MapDigestCheck {
   void tick();
 
  private:
+  bool adopt_stores();
+
   Server& server_;
+  std::future<void> adoption_;  // It waits for the shards.
   bool has_warned_ = false;
 };
+
+// A master without a bus needs nobody's consent, so it drops the keys of former stores before it
+// serves. Other servers do that in MapDigestCheck::tick(), as soon as they lead.
+void adopt_stores_at_start(Server& server);
 
 // Other maps may drop the rows of a mirror, so its logged age must not outlive a change of the maps
 // (F17). Returns false if some age stays for now. `waits` is as for publish_record().

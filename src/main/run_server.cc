@@ -384,6 +384,7 @@ void begin_serving(Server& server, DumpSaver& saver) {
                  "again, and see MAP.STORE",
                  static_cast<long long>(keys));
   }
+  adopt_stores_at_start(server);
   server.stores.save_tenure();
   server.search->start();
   server.lifecycle.set_phase(Phase::kServing);

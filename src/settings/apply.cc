@@ -12,7 +12,9 @@
 #include "config/map_fields.h"
 #include "config/option_checks.h"
 #include "executor/locks/shard_guard.h"
+#include "executor/publish_record.h"
 #include "executor/remove_key.h"
+#include "executor/stores/former_stores.h"
 #include "memory/memory_limit.h"
 #include "server_state/mirror.h"
 #include "settings/configuration.h"
@@ -86,14 +88,17 @@ void drop_keys_of_other_stores(Server& server, const MapTable& before,
   }
 }
 
-void follow_in_shards(Server& server, const Options& before, const Options& after) {
+void follow_in_shards(Server& server, const Options& before, const Options& after,
+                      Effects* effects) {
   if (after.maxmemory != before.maxmemory) server.follow_maxmemory();
   const uint64_t limit_before = before.maxmemory == 0 ? UINT64_MAX : before.maxmemory;
   if (after.maxmemory != 0 && after.maxmemory < limit_before) server.budget.mark(limit_before);
   const MapTablePointer maps_before = server.maps.table();
   const std::vector<StorePointer> stores_before = server.stores.all();
+  const bool had_current_record = has_current_store_record(server);  // else older keys remain
   server.maps.follow(after);
   drop_keys_of_other_stores(server, *maps_before, stores_before);
+  if (had_current_record && may_publish(server)) renew_store_record(server, effects);
   server.follow_notifications();
   server.follow_import_mode();
 }
@@ -160,7 +165,7 @@ bool needs_all_shards(const SettingValues::value_type& change) {
 
 // REQUIRES: a loop
 Status apply_on_loop(Server& server, const SettingValues& changes, uint64_t asking_id,
-                     bool has_shards) {
+                     bool has_shards, Effects* effects) {
   if (server.lifecycle.phase() >= Phase::kStopping) return Error{"ERR the server is stopping"};
   if (!has_shards && std::ranges::any_of(changes, needs_all_shards))
     return Error{"LOADING " + std::string(kStillLoading)};
@@ -169,7 +174,7 @@ Status apply_on_loop(Server& server, const SettingValues& changes, uint64_t aski
   RETURN_IF_ERROR(users);
   if (users->size() < changes.size()) {
     const auto is_option = [](const auto& change) { return change.first.option() != nullptr; };
-    const ChangeScope scope{has_shards, std::ranges::any_of(changes, is_option), false};
+    const ChangeScope scope{has_shards, std::ranges::any_of(changes, is_option), false, effects};
     RETURN_IF_ERROR(change_options(
         server, scope, [&](Options& options) { return set_options_and_maps(options, changes); }));
   }
@@ -202,7 +207,7 @@ Status change_options(Server& server, const ChangeScope& scope,
     return changed;
   }
   apply_log_options(after);
-  if (scope.has_shards) follow_in_shards(server, before, after);
+  if (scope.has_shards) follow_in_shards(server, before, after, scope.effects);
   warn_of_new_options(server, before, after);
   return Ok{};
 }
@@ -229,12 +234,14 @@ Status put_into_force(Server& server, const SettingValues& changes, uint64_t ask
   if (changes.empty()) return Ok{};
   const bool has_shards = server.lifecycle.has_data();
   Status applied = Ok{};
-  const auto apply = [&] { applied = apply_on_loop(server, changes, asking_id, has_shards); };
+  const auto apply = [&](Effects* effects) {
+    applied = apply_on_loop(server, changes, asking_id, has_shards, effects);
+  };
   if (has_shards) {
     post_with_all_shards(server, apply).wait();
     return applied;
   }
-  const auto task = std::make_shared<std::packaged_task<void()>>(apply);
+  const auto task = std::make_shared<std::packaged_task<void()>>([&] { apply(nullptr); });
   const std::future<void> has_run = task->get_future();
   server.loops[0]->post_call([task] { (*task)(); });
   has_run.wait();

@@ -16,9 +16,10 @@ bool concerns_shards(const Option& option);
 
 // What a change of the options has to reach.
 struct ChangeScope {
-  bool has_shards = false;    // The caller holds all shards. Otherwise no map may change.
-  bool has_process = true;    // Server::apply is called.
-  bool sets_password = true;  // A new requirepass replaces the passwords of `default`.
+  bool has_shards = false;     // The caller holds all shards. Otherwise no map may change.
+  bool has_process = true;     // Server::apply is called.
+  bool sets_password = true;   // A new requirepass replaces the passwords of `default`.
+  Effects* effects = nullptr;  // It records a change of stores, unless nothing is recorded.
 };
 // `edit` changes a copy of the options. After an error nothing has changed. REQUIRES: a loop.
 Status change_options(Server& server, const ChangeScope& scope,

@@ -9,18 +9,19 @@ from tests.harness.fixtures.stores import StoreFixture, by_kind
 from tests.harness.runner import positive, tests_in, with_seeds
 from tests.harness.suites import SANITIZERS
 
-from . import (attempts_model, children, clusters, delete_order, exactly_once, failed_starts, failures, handovers,
-               hosts, isolation, loaded, map_rules, membership, model, new_rows, order, order_model, outcomes,
-               other_logins, outdated_writes, parts, races, reading, real_databases, redis_stores, replicas, restarts,
-               safety, setting_up, sharing, slow_keys, stops, successors, upgrades, waiting, walks, web_servers,
-               whole_requests, writing)
+from . import (attempts_model, changed_stores, children, clusters, delete_order, exactly_once, failed_starts, failures,
+               handovers, hosts, isolation, loaded, map_rules, membership, model, new_rows, order, order_model,
+               outcomes, other_logins, outdated_writes, parts, races, reading, real_databases, redis_stores, replicas,
+               restarts, safety, setting_up, sharing, slow_keys, stops, successors, upgrades, waiting, walks,
+               web_servers, whole_requests, writing)
 from .twin.scenarios import SEEDED_TWINS, SHORT_TWINS
 
 SCENARIOS = by_kind(tests_in(reading, writing, failures, races, safety, restarts, replicas, clusters, children,
                              web_servers, isolation, parts, successors, waiting, membership, stops, real_databases,
                              map_rules, handovers, delete_order, hosts, loaded, outcomes, setting_up, sharing,
                              slow_keys, upgrades, redis_stores, model, new_rows, order, order_model, failed_starts,
-                             attempts_model, exactly_once, outdated_writes, whole_requests, other_logins))
+                             attempts_model, exactly_once, outdated_writes, whole_requests, other_logins,
+                             changed_stores))
 SCENARIOS |= {"random_walk": walks.random_walk} | SHORT_TWINS | SEEDED_TWINS
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=75, sanitizers=SANITIZERS, packages="check stores",
               first_if_whole="store_program")

@@ -109,8 +109,8 @@ void change_map(Context& cx, Args args, const std::function<Status(Options&)>& e
     };
     return keep_change(cx, args, edit_draft, then);
   }
-  const Status changed =
-      change_options(cx.server, {.has_shards = true, .has_process = false}, edit_and_check);
+  const ChangeScope scope{.has_shards = true, .has_process = false, .effects = cx.keys.effects()};
+  const Status changed = change_options(cx.server, scope, edit_and_check);
   if (!changed.ok()) return cx.reply.error(changed.error());
   warn_of_unshared_change(cx.server, name);
   then(cx.reply);

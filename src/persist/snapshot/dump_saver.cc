@@ -149,7 +149,7 @@ bool DumpSaver::load_warm_snapshot(std::optional<ReplicationCheckpoint>* checkpo
   const std::span<Shard* const> shards = server_.shards.all();
   lock_shards(server_, shards);
   if (!loaded.ok()) drop_everything(server_);
-  if (loaded.ok() && drop_keys_of_former_stores(server_)) checkpoint->reset();
+  if (loaded.ok() && drop_outdated_warm_keys(server_)) checkpoint->reset();
   publish_all_memory(shards);
   unlock_shards(server_, shards);
   return loaded.ok();

@@ -17,7 +17,7 @@ bool leave_warm_snapshot(Server& server);
 bool has_fresh_warm_snapshot(const Options& options);
 // Call it after the load. Returns true if some map has another store than at the stop. The keys of
 // the old store are then gone. REQUIRES: all shards are held.
-bool drop_keys_of_former_stores(Server& server);
+bool drop_outdated_warm_keys(Server& server);
 Status remove_warm_snapshot(const Options& options);  // It succeeds if there is none.
 
 }  // namespace cobnut

@@ -1,0 +1,35 @@
+// The data remember from which stores their keys have come, in the replica set record "stores". So
+// the record is in the AOF, in dumps and on replicas, in order with the keys. A master whose maps
+// have other stores drops these keys, and renews the record in the same frame (rule O30 of
+// store/README.md). A replica keeps what its master has.
+#pragma once
+
+#include <string>
+
+#include "base/bytes.h"
+
+namespace cobnut {
+
+class Effects;
+struct Server;
+
+// Returns the prefixes of the maps in force, each with a digest of its store. Any thread.
+std::string describe_stores(const Server& server);
+bool has_current_store_record(const Server& server);  // Any thread.
+
+// -- These REQUIRE that all shards are held.
+
+enum class DroppedKeys : bool {
+  kOfReplacedStores,  // They had a store, and have another one. So none is the only copy.
+  kOfAllChanges,      // They may also have got their first store, or have lost theirs.
+};
+// `former` is an earlier result of describe_stores(). Returns whether it has dropped a key.
+bool drop_keys_of_former_stores(Server& server, Bytes former, DroppedKeys which);
+
+// Records the stores in force. REQUIRES: this server may write, and has no key of a former store.
+void renew_store_record(Server& server, Effects* effects);
+// Drops the keys of the stores that were replaced since the record, and renews it. Data without a
+// record keep all keys. REQUIRES: this server may write.
+void adopt_current_stores(Server& server, Effects* effects);
+
+}  // namespace cobnut

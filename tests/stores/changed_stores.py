@@ -1,0 +1,147 @@
+"""Starts whose configuration gives a map another store than the one from which its keys came."""
+from __future__ import annotations
+
+import os
+
+from tests.harness import until
+from tests.harness.failover_group import PATIENT_MS, Group
+from tests.harness.fixtures.databases import SqliteTable
+from tests.harness.fixtures.maps import DURABLE, NO_MAPS, Maps, check_equal, syncs_of
+from tests.harness.fixtures.stores import BEHIND, MAP, StoreFixture, follow, map_of
+from tests.harness.requests import script
+
+
+def two_tables(fixture: StoreFixture) -> SqliteTable:
+    """The row 1 is `first` in the table `texts`, and `second` in `others`."""
+    table: SqliteTable = fixture.database("sqlite")
+    table.put({"1": "first"})
+    table.sql("CREATE TABLE others (id text PRIMARY KEY, body text, expires bigint);"
+              "INSERT INTO others VALUES ('1', 'second', NULL)")
+    return table
+
+
+def reading(table: SqliteTable, name: str, more: str = "") -> Maps:
+    return map_of(table.fields(name), more)
+
+
+def test_other_table_after_log(fixture: StoreFixture) -> None:
+    """a start from the AOF drops the keys of the former table once, and no other key"""
+    table = two_tables(fixture)
+    unchanged = {"m:same:*": reading(table, "texts")[MAP], "m:plain:*": ""}
+    node, client = fixture.serve_maps(reading(table, "texts") | unchanged, *DURABLE)
+    script(client, "MGET m:1 m:same:1 -> [first first] \n MSET m:plain:1 1 plain 1 -> OK")
+    node.compact()
+    with node.restart(node.kill, reading(table, "others") | unchanged) as client:
+        assert node.in_memory() == ["m:plain:1", "m:same:1"]
+        script(client, "MGET m:1 plain -> [second 1] \n SET m:own 1 -> OK")
+    node.restart(node.kill).close()
+    assert node.in_memory() == ["m:1", "m:own", "m:plain:1", "m:same:1"]
+    with node.restart(node.terminate, reading(table, "texts") | unchanged) as client:
+        client.expect("GET m:1", "first")
+
+
+def test_other_source_after_dump(fixture: StoreFixture) -> None:
+    """a start from dump.rdb drops the keys after a change of the query, the database or the map that has them"""
+    table, store = two_tables(fixture), fixture.own_store()
+    store.put({"1": "third"})
+    query = table.fields() + ' load "SELECT id, body, expires FROM others WHERE id = $1"'
+    longer = map_of(store.fields()) | {"m:1*": table.fields()}
+    table.put({"m:1": "fourth"})
+    node, client = fixture.serve(table)
+    client.expect("GET m:1", "first")
+    for maps, value in ((map_of(query), "second"), (map_of(store.fields()), "third"), (longer, "fourth")):
+        node.order("SAVE")
+        with node.restart(node.kill, maps) as client:
+            client.expect("GET m:1", value)
+
+
+def test_same_rows_keep_keys(fixture: StoreFixture) -> None:
+    """keys stay after a start with other tuning, without the map, and with a store that they did not have"""
+    table = two_tables(fixture)
+    node, client = fixture.serve(table, "", *DURABLE)
+    client.ok("SET m:1 own")
+    for maps in (reading(table, "texts", "store-absent-ttl 5s max-size 100"), NO_MAPS, reading(table, "others")):
+        with node.restart(node.terminate, maps) as client:
+            client.expect("GET m:1", "own")
+
+
+def test_store_changed_at_run_time(fixture: StoreFixture) -> None:
+    """the data know of a change by MAP.SET: a start with that store keeps the keys, and one with the old drops them"""
+    table = two_tables(fixture)
+    node, client = fixture.serve(table, "", "--enable-protected-configs", "yes", *DURABLE)
+    script(client, f"MAP.SET {MAP} table others -> OK \n SET m:1 own -> OK")
+    with node.restart(node.kill, reading(table, "others")) as client:
+        script(client, f"GET m:1 -> own \n MAP.SET {MAP} table texts -> OK \n SET m:1 own -> OK")
+    with node.restart(node.kill) as client:
+        client.expect("GET m:1", "second")
+
+
+def test_pending_write_after_new_address(fixture: StoreFixture) -> None:
+    """pending writes are served and stored after a start with another address of the same database"""
+    table = two_tables(fixture)
+    node, client = fixture.serve(table, BEHIND, *DURABLE)
+    node.delay_writes()
+    script(client, "SET m:2 pending -> OK \n DEL m:1 -> *")
+    moved = table.fields().replace("/app.db", "/./app.db")
+    with table.away():
+        with node.restart(node.kill, map_of(moved, BEHIND)) as client:
+            client.expect("MGET m:1 m:2", "[None pending]")
+        node.restart(node.kill).close()
+        node.await_store(outbox_keys=2, set_aside=0)
+    node.await_sent()
+    assert table.rows() == {"2": "pending"}
+
+
+def test_replica_follows_changed_store(fixture: StoreFixture) -> None:
+    """a replica with another store keeps its master's keys, and loses them when the master drops them"""
+    table = two_tables(fixture)
+    master, client = fixture.serve(table, "", *DURABLE)
+    client.expect("GET m:1", "first")
+    replica = follow(fixture, master, *DURABLE)
+    replica.restart(replica.terminate, reading(table, "others")).close()
+    check_equal(master, replica)
+    assert replica.in_memory() == ["m:1"]
+    master.restart(master.terminate, reading(table, "others")).close()
+    check_equal(master, replica)
+    assert replica.in_memory() == [] and syncs_of(master) == (0, 1)
+
+
+def test_group_changes_store(fixture: StoreFixture) -> None:
+    """in a rolling restart, all members lose the keys when the first one with the new table leads"""
+    table = two_tables(fixture)
+    group = Group(fixture.binary, fixture.folder)
+    group.servers, group.endings = fixture.servers, fixture.endings
+    group.form(flags=["--map", f"{MAP} {reading(table, 'texts')[MAP]}"], timeout_ms=PATIENT_MS)
+    assert group.ask("GET", "m:1") == b"first"
+    group.order("SET", "plain", 1)
+    for member in group.replicas():
+        until("the member has the digest of the maps", lambda: member.info("maps")["maps_differ_from_master"] == "0")
+        member.set_flag("map", f"{MAP} {reading(table, 'others')[MAP]}")
+        member.restart()
+        group.await_whole()
+    assert group.ask("DBSIZE") == 2
+    group.order_failover(group.master())
+    for member in group.present():
+        until(f"{member.name} has one key", lambda: member.info("keyspace").get("db0", "").startswith("keys=1,"))
+    assert group.ask("MGET", "m:1", "plain") == [b"second", b"1"]
+
+
+def test_cluster_changes_store(fixture: StoreFixture) -> None:
+    """a master in a cluster drops the keys of the former table when it serves its slots again"""
+    table = two_tables(fixture)
+    fixture.flags += [*DURABLE, "--enable-protected-configs", "yes"]
+    node, = fixture.cluster([reading(table, "texts")])
+    assert node.ask("GET", "m:1") == b"first"
+    node.restart(node.terminate, reading(table, "others")).close()
+    until("the new table is read", lambda: node.ask("GET", "m:1") == b"second")
+
+
+def test_former_store_unknown(fixture: StoreFixture) -> None:
+    """the data of an --old-binary load whole, and it reads those of this server"""
+    table, program = two_tables(fixture), fixture.release(has_stores=True)
+    node = fixture.server(reading(table, "texts"), *DURABLE, program=program)
+    node.order("SET", "m:1", "own")
+    for each in (fixture.binary, program):
+        node.program = os.path.abspath(each)
+        with node.restart(node.terminate, reading(table, "others")) as client:
+            client.expect("GET m:1", "own")
