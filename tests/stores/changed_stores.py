@@ -41,7 +41,7 @@ def test_other_table_after_log(fixture: StoreFixture) -> None:
 
 
 def test_other_source_after_dump(fixture: StoreFixture) -> None:
-    """a start from dump.rdb drops the keys after a change of the query, the database or the map that has them"""
+    """a start from dump.rdb drops the keys after a change of the query, the kind of store or the map that has them"""
     table, store = two_tables(fixture), fixture.own_store()
     store.put({"1": "third"})
     query = table.fields() + ' load "SELECT id, body, expires FROM others WHERE id = $1"'
@@ -56,11 +56,13 @@ def test_other_source_after_dump(fixture: StoreFixture) -> None:
 
 
 def test_same_rows_keep_keys(fixture: StoreFixture) -> None:
-    """keys stay after a start with other tuning, without the map, and with a store that they did not have"""
+    """keys stay after a start with other tuning or another address, without the map, and with a store that they did not have"""
     table = two_tables(fixture)
     node, client = fixture.serve(table, "", *DURABLE)
     client.ok("SET m:1 own")
-    for maps in (reading(table, "texts", "store-absent-ttl 5s max-size 100"), NO_MAPS, reading(table, "others")):
+    tuned = reading(table, "texts", "store-absent-ttl 5s max-size 100")
+    moved = map_of(table.fields().replace("/app.db", "/./app.db"))
+    for maps in (tuned, moved, NO_MAPS, reading(table, "others")):
         with node.restart(node.terminate, maps) as client:
             client.expect("GET m:1", "own")
 

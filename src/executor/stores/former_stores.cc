@@ -20,11 +20,11 @@ using StoreDigests = std::map<std::string, std::string>;  // by prefix; empty: i
 
 // It covers what decides the value of a key, and so neither password files nor the way of writing.
 // Files keep it, so another formula would drop all cached keys at an upgrade.
-std::string digest_of_rows(const StoreSource& store) {
+std::string digest_of_rows(const StoreSource& store, DroppedKeys which) {
   std::string all = {store.strips_prefix ? 's' : '-', static_cast<char>(store.value_type)};
-  for (const std::string* text :
-       {&store.kind, &store.address, &store.table, &store.columns, &store.load_sql})
+  for (const std::string* text : {&store.kind, &store.table, &store.columns, &store.load_sql})
     all += in_quotes(*text);
+  if (which == DroppedKeys::kOfAllChanges) all += in_quotes(store.address);
   return hex_digits(sha1(all));
 }
 
@@ -37,12 +37,12 @@ Bytes store_digest_for(Bytes key, const StoreDigests& digests) {
   return found;
 }
 
-StoreDigests current_digests(const Server& server) {
+StoreDigests current_digests(const Server& server, DroppedKeys which) {
   StoreDigests digests;
   const std::vector<StorePointer> stores = server.stores.all();
   if (stores.empty()) return digests;
   for (const StorePointer& store : stores)
-    digests.emplace(prefix_of_map(store->name), digest_of_rows(store->source));
+    digests.emplace(prefix_of_map(store->name), digest_of_rows(store->source, which));
   const MapTablePointer maps = server.maps.table();
   for_maps(maps->sets().all, [&](MapNumber map) {  // A map without a store may take keys from one.
     const std::string& name = (*maps)[map].name;
@@ -61,19 +61,20 @@ StoreDigests parse_digests(Bytes text) {
 
 }  // namespace
 
-std::string describe_stores(const Server& server) {
+std::string describe_stores(const Server& server, DroppedKeys which) {
   std::string text;
-  for (const auto& [prefix, digest] : current_digests(server))
+  for (const auto& [prefix, digest] : current_digests(server, which))
     text += in_quotes(prefix) + " " + in_quotes(digest) + " ";
   return text;
 }
 
 bool has_current_store_record(const Server& server) {
-  return server.replica_set_records.get(kStoreRecord) == describe_stores(server);
+  return server.replica_set_records.get(kStoreRecord) ==
+         describe_stores(server, DroppedKeys::kOfReplacedStores);
 }
 
 bool drop_keys_of_former_stores(Server& server, Bytes former, DroppedKeys which) {
-  const StoreDigests before = parse_digests(former), after = current_digests(server);
+  const StoreDigests before = parse_digests(former), after = current_digests(server, which);
   const auto goes = [&](Bytes key) {
     const Bytes had = store_digest_for(key, before), has = store_digest_for(key, after);
     return had != has && (which == DroppedKeys::kOfAllChanges || !(had.empty() || has.empty()));
@@ -99,7 +100,8 @@ bool drop_keys_of_former_stores(Server& server, Bytes former, DroppedKeys which)
 
 void renew_store_record(Server& server, Effects* effects) {
   if (!has_current_store_record(server))
-    server.replica_set_records.set(effects, kStoreRecord, describe_stores(server));
+    server.replica_set_records.set(effects, kStoreRecord,
+                                   describe_stores(server, DroppedKeys::kOfReplacedStores));
 }
 
 void adopt_current_stores(Server& server, Effects* effects) {

@@ -13,17 +13,20 @@ namespace cobnut {
 class Effects;
 struct Server;
 
+enum class DroppedKeys : bool {
+  // They had a store, and have another one. A new address does not count, since members may reach
+  // one database in different ways, and since it may contain a password.
+  kOfReplacedStores,
+  kOfAllChanges,  // They may also have another address, their first store, or none any more.
+};
+
 // Returns the prefixes of the maps in force, each with a digest of its store. Any thread.
-std::string describe_stores(const Server& server);
+std::string describe_stores(const Server& server, DroppedKeys which);
 bool has_current_store_record(const Server& server);  // Any thread.
 
 // -- These REQUIRE that all shards are held.
 
-enum class DroppedKeys : bool {
-  kOfReplacedStores,  // They had a store, and have another one. So none is the only copy.
-  kOfAllChanges,      // They may also have got their first store, or have lost theirs.
-};
-// `former` is an earlier result of describe_stores(). Returns whether it has dropped a key.
+// `former` is an earlier result of describe_stores(which). Returns whether it has dropped a key.
 bool drop_keys_of_former_stores(Server& server, Bytes former, DroppedKeys which);
 
 // Records the stores in force. REQUIRES: this server may write, and has no key of a former store.

@@ -27,7 +27,8 @@ std::string warm_snapshot_path(const Options& options) { return options.dir + "/
 
 bool leave_warm_snapshot(Server& server) {
   const Options& options = server.options.current();
-  server.replica_set_records.set(nullptr, kStoresRecord, describe_stores(server));
+  server.replica_set_records.set(nullptr, kStoresRecord,
+                                 describe_stores(server, DroppedKeys::kOfAllChanges));
   const Status written = write_dump(server, warm_snapshot_path(options));
   server.replica_set_records.set(nullptr, kStoresRecord, {});
   if (!written.ok())
