@@ -56,7 +56,7 @@ def test_other_source_after_dump(fixture: StoreFixture) -> None:
 
 
 def test_same_rows_keep_keys(fixture: StoreFixture) -> None:
-    """keys stay after a start with other tuning or another address, without the map, and with a store that they did not have"""
+    """keys stay after a start with other tuning or another address, without the map, and with their first store"""
     table = two_tables(fixture)
     node, client = fixture.serve(table, "", *DURABLE)
     client.ok("SET m:1 own")
