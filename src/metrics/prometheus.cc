@@ -381,7 +381,7 @@ void add_histogram(Exposition& out, const std::string& labels, const DurationSte
                    double seconds) {
   const std::string limit = labels + (labels.empty() ? "le=\"" : ",le=\"");
   for (size_t i = 0; i < steps.within.size(); i++) {
-    const double limit_s = static_cast<double>(DurationSteps::kLimitsUs[i]) / 1e6;
+    const double limit_s = static_cast<double>(steps.limits_us[i]) / 1e6;
     out.sample(steps.within[i], limit + format_double(limit_s) + "\"", "_bucket");
   }
   out.sample(steps.total, limit + "+Inf\"", "_bucket");
@@ -400,6 +400,18 @@ void add_histograms(Exposition& out, const ServerStats& stats, const ScrapeStats
   }
 }
 
+// No limit is more than twice the one before it. So an interpolated percentile is within a factor
+// of two of the true one.
+constexpr auto kRequestLimitsUs = [] {
+  std::array<uint64_t, 28> limits{};
+  size_t count = 0;
+  for (uint64_t decade = 10; count < limits.size(); decade *= 10) {
+    for (const uint64_t factor : {1U, 2U, 3U, 5U}) limits[count++] = factor * decade;
+  }
+  return limits;
+}();
+static_assert(kRequestLimitsUs.back() * 1000 < DurationHistogram::kMostNs);
+
 void add_requests(Exposition& out, const RequestTotals& requests) {
   const auto add_parts = [&](const char* name, Bytes help, const TimeParts& us) {
     out.begin(name, "counter", help);
@@ -410,9 +422,9 @@ void add_requests(Exposition& out, const RequestTotals& requests) {
   };
   const TimeParts all_us = requests.all().us;
   out.begin("cobnut_request_seconds", "histogram",
-            "time from a request's arrival to its reply, in 12 buckets from 10 microseconds to 1 "
-            "second");
-  add_histogram(out, "", DurationSteps(requests.durations),
+            "time from a request's arrival to its reply, in 28 buckets from 10 microseconds to 50 "
+            "seconds");
+  add_histogram(out, "", DurationSteps(requests.durations, kRequestLimitsUs),
                 static_cast<double>(all_us.total()) / 1e6);
   add_parts("cobnut_request_part_seconds_total",
             "time of all requests, by the `part`: their execution, or what they waited for",
@@ -443,13 +455,14 @@ void add_all_metrics(Exposition& out, const ServerStats& stats, const ScrapeStat
 }  // namespace
 
 // A bucket that lies on both sides of a limit counts as above it.
-DurationSteps::DurationSteps(const DurationCounts& counts) : total(counts.total()) {
+DurationSteps::DurationSteps(const DurationCounts& counts, std::span<const uint64_t> its_limits_us)
+    : limits_us(its_limits_us), total(counts.total()) {
   uint64_t seen = 0;
   size_t bucket = 0;
-  for (size_t i = 0; i < kLimitsUs.size(); i++) {
-    for (; DurationHistogram::bucket_end(bucket) <= kLimitsUs[i] * 1000; bucket++)
+  for (const uint64_t limit_us : limits_us) {
+    for (; DurationHistogram::bucket_end(bucket) <= limit_us * 1000; bucket++)
       seen += counts.count(bucket);
-    within[i] = seen;
+    within.push_back(seen);
   }
 }
 

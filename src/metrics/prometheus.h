@@ -22,14 +22,16 @@
 
 namespace cobnut {
 
-// How many calls of a command took no longer than each limit.
+// How many durations were no longer than each limit.
 struct DurationSteps {
-  static constexpr std::array<uint64_t, 12> kLimitsUs = {
+  static constexpr std::array<uint64_t, 12> kCommandLimitsUs = {
       10, 25, 50, 100, 250, 500, 1000, 5000, 25'000, 100'000, 250'000, 1'000'000};
 
-  explicit DurationSteps(const DurationCounts& counts);
+  explicit DurationSteps(const DurationCounts& counts,
+                         std::span<const uint64_t> its_limits_us = kCommandLimitsUs);
 
-  std::array<uint64_t, kLimitsUs.size()> within{};
+  std::span<const uint64_t> limits_us;
+  std::vector<uint64_t> within;
   uint64_t total = 0;
 };
 

@@ -83,5 +83,21 @@ TEST_CASE("prometheus: the buckets of a histogram add up") {
   CHECK(exposes(text, R"(cobnut_command_seconds_sum{cmd="get"} 5.000064)"));
 }
 
+TEST_CASE("prometheus: the buckets of requests tell a wait of seconds from one of milliseconds") {
+  RequestTimes times;
+  for (const uint64_t ms : {271U, 3500U}) {
+    TimeParts ns;
+    ns[WaitKind::kStore] = ms * 1'000'000;
+    times.add(ns, 1);
+  }
+  ServerStats stats;
+  stats.requests.emplace().add(times);
+  const std::string text = prometheus_text(stats, {});
+  CHECK(exposes(text, R"(cobnut_request_seconds_bucket{le="0.2"} 0)"));
+  CHECK(exposes(text, R"(cobnut_request_seconds_bucket{le="0.3"} 1)"));
+  CHECK(exposes(text, R"(cobnut_request_seconds_bucket{le="3"} 1)"));
+  CHECK(exposes(text, R"(cobnut_request_seconds_bucket{le="5"} 2)"));
+}
+
 }  // namespace
 }  // namespace cobnut
