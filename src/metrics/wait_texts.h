@@ -17,7 +17,8 @@ struct WaitText {
 // In the order of WaitKind.
 inline constexpr auto kWaitTexts = std::to_array<WaitText>({
     {"lock", "locked keys",
-     "A slow command holds their lock stripes. SLOWLOG shows it when it has ended."},
+     "A slow command holds their lock stripes, or many scripts take turns. SLOWLOG shows a slow "
+     "command when it has ended."},
     {"execution", "their own commands", "SLOWLOG GET names the commands that took long."},
     {"busy_thread", "a busy thread",
      "Their thread ran other commands. SLOWLOG GET names slow ones. If it has none, the server "

@@ -18,6 +18,8 @@ void defer_to_keeper(Context& cx, Args args, SettingsJob job) {
   }
   SettingsKeeper& keeper = *cx.server.settings.keeper;
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
+  cx.session->waits_by_choice = false;
+  deferred->home().requests.begin_wait(*cx.session, WaitKind::kDisk);
   const auto answer = [deferred](Result<DeferredReply::Write> done, bool is_new_version) {
     deferred->post([&home = deferred->home(), &session = deferred->session(), is_new_version,
                     done = std::move(done)](Reply& reply) mutable {

@@ -199,6 +199,25 @@ def test_master_port_tls(group: Group) -> None:
         assert client.is_closed()
 
 
+def test_wait_counts_as_request(group: Group) -> None:
+    """the wait for a master is a slow request, at the member that becomes the master and at one that forwards"""
+    *early, last = group.prepare(timeout_ms=PATIENT_MS)
+    for member in early:
+        member.start()
+        member.await_state("forming")
+    with through(early[0]) as first, through(early[1]) as second:
+        for member, client in zip(early, (first, second)):
+            client.send_requests([["PING"]])
+            began = int(member.info("server")["uptime_in_seconds"])
+            until("the client has waited", lambda: int(member.info("server")["uptime_in_seconds"]) >= began + 2)
+        last.start()
+        first.read()
+        second.read()
+    for member in early:
+        until("the wait is counted", lambda: "request_part_failover" in member.info("requests"))
+        assert int(member.info("requests")["request_part_failover"].rpartition("slow_usec=")[2]) >= 500_000
+
+
 def test_waiting_for_master(group: Group) -> None:
     """a connection waits for the first master and for one that restarts, and maxclients limits those that wait"""
     first, *others = group.prepare(timeout_ms=PATIENT_MS)

@@ -51,8 +51,7 @@ std::shared_ptr<ClientInfo> new_client(int fd, const SocketAddresses& addresses,
 bool has_given_up(const WaitingClient& client, int64_t now_ms) {
   constexpr int64_t kPromptMs = 500;
   pollfd watch = {.fd = client.fd, .events = POLLRDHUP};
-  return now_ms - (client.until_ms - MasterPort::kWaitMostMs) > kPromptMs &&
-         poll(&watch, 1, 0) == 1;
+  return now_ms - client.since_ms > kPromptMs && poll(&watch, 1, 0) == 1;
 }
 
 }  // namespace
@@ -205,9 +204,10 @@ void MasterPort::on_alarm() {
 // Clients that have come back from a route are in no order.
 void MasterPort::expire_waiting(int64_t now_ms) {
   for (WaitingClient& client : std::exchange(waiting_, {})) {
-    if (now_ms < client.until_ms) {
+    if (now_ms - client.since_ms < kWaitMostMs) {
       waiting_.push_back(std::move(client));
     } else {
+      statistics_.count_wait(now_ms - client.since_ms);
       statistics_.count_master_down();
       send_last_reply(client, kNoMasterText);
     }
@@ -216,7 +216,7 @@ void MasterPort::expire_waiting(int64_t now_ms) {
 
 void MasterPort::count_long_waits(int64_t now_ms) {
   const auto has_waited_long = [now_ms](const WaitingClient& client) {
-    return now_ms - (client.until_ms - kWaitMostMs) >= kLongWaitMs;
+    return now_ms - client.since_ms >= kLongWaitMs;
   };
   statistics_.set_long_waits(static_cast<size_t>(std::ranges::count_if(waiting_, has_waited_long)));
 }
@@ -271,7 +271,7 @@ void MasterPort::on_accept(int fd, Transport) {
 void MasterPort::on_client(int fd) {
   WaitingClient client{.fd = fd,
                        .addresses = peer_of(fd, false),
-                       .until_ms = loop_.now_ms() + kWaitMostMs,
+                       .since_ms = loop_.now_ms(),
                        .has_tls = settings_.transports.needs_tls(fd)};
   if (is_serving()) return acceptor_.admit_later(new_client(fd, client.addresses, client.has_tls));
   if (connections() + acceptor_.clients() >= settings_.maxclients) {
@@ -293,8 +293,10 @@ void MasterPort::dispatch_waiting() {
     if (is_stopping_) {
       refuse(client, {});
     } else if (has_given_up(client, loop_.now_ms())) {
+      statistics_.count_wait(loop_.now_ms() - client.since_ms);
       ::close(client.fd);
     } else if (serves) {
+      statistics_.count_wait(loop_.now_ms() - client.since_ms);
       acceptor_.admit_later(new_client(client.fd, client.addresses, client.has_tls));
     } else {
       route_->forward(std::move(client));

@@ -84,9 +84,11 @@ class MasterPort final : private Mailbox, private Loop::Hooks, private ListenerS
   PortStatistics statistics_{server_};
   std::vector<char> scratch_ = std::vector<char>(Tunnel::kReadBytes);
   std::deque<WaitingClient> waiting_;
-  const Route::Parts parts_{loop_, *this, scratch_, settings_, [this](WaitingClient client) {
-                              waiting_.push_front(std::move(client));
-                            }};
+  const Route::Parts parts_{
+      loop_,       *this,
+      scratch_,    settings_,
+      statistics_, [this](WaitingClient client) {
+                              waiting_.push_front(std::move(client)); }};
   FailoverGroup::View view_ = std::make_shared<const GroupView>();
   std::vector<std::string> bind_;  // where the port listens while it is not withdrawn
   int64_t port_ = 0, backlog_ = 0;

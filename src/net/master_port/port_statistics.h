@@ -7,6 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <vector>
+
+#include "base/mutex.h"
 
 namespace cobnut {
 struct Server;
@@ -20,18 +23,26 @@ class PortStatistics {
 
   void count_master_down();  // A client has waited for a master in vain.
   void count_too_many_clients();
+  // A client's wait for a master has ended. If it was long, it counts as a slow request.
+  void count_wait(int64_t ms);
   void set_long_waits(size_t clients);  // So many have waited for a master for kLongWaitMs or more.
   bool has_long_waits() const { return long_waits_ != 0; }
 
  private:
+  static constexpr size_t kWaitsMax =
+      100'000;  // Further waits are not counted while the loop hangs.
+
   // The loop takes these. A message may outlive this object.
   struct Changes {
     std::atomic<uint64_t> master_down{0}, too_many_clients{0};
     std::atomic<uint64_t> long_waits{0};  // A decrease wraps around.
     std::atomic<bool> is_posted{false};
+    Mutex mutex;  // a leaf
+    std::vector<uint64_t> waits_ms GUARDED_BY(mutex);
   };
 
   static void apply(Changes& changes, Server& server);
+  static void apply_waits(Changes& changes, Server& server);
   void post();
 
   Server& server_;

@@ -98,7 +98,10 @@ void Route::forward(WaitingClient client) {
                         .address = client.addresses.address};
   auto done = [this, client = std::move(client)](Handshake& handshake, int master) {
     handshakes_.retire(handshake);
-    if (master >= 0) return open_tunnel(client.fd, master);
+    if (master >= 0) {
+      parts_.statistics.count_wait(parts_.loop.now_ms() - client.since_ms);
+      return open_tunnel(client.fd, master);
+    }
     note_failure();
     parts_.give_back(client);
   };

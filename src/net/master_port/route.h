@@ -14,6 +14,7 @@
 #include "io/owned.h"
 #include "io/sockets.h"
 #include "net/master_port/handshake.h"
+#include "net/master_port/port_statistics.h"
 #include "net/master_port/tunnel.h"
 #include "peer/connecting.h"
 #include "server_state/failover_group.h"
@@ -25,7 +26,7 @@ namespace cobnut::master_port {
 struct WaitingClient {
   int fd = -1;
   SocketAddresses addresses;
-  int64_t until_ms = 0;  // monotonic: it is refused if it has no master by then
+  int64_t since_ms = 0;  // monotonic
   bool has_tls = false;
 };
 
@@ -46,6 +47,7 @@ class Route {
     Mailbox& mailbox;
     std::span<char> scratch;
     const Settings& settings;
+    PortStatistics& statistics;
     std::function<void(WaitingClient)> give_back;  // The master has not accepted this client.
   };
 

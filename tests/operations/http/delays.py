@@ -20,8 +20,8 @@ from tests.harness.fixtures.databases import OwnStore
 from tests.harness.fixtures.http import HttpFixture, Observed
 from tests.harness.http_store import HttpStore
 from tests.harness.needs import DIRECT_IO
-from tests.harness.preload import (DISK_HANGS, SYNCS_HANG, TIER_READS_HANG, TIER_WRITES_HANG, FaultSwitch, disk_switch,
-                                   tier_switch)
+from tests.harness.preload import (DISK_HANGS, SYNCS_HANG, TIER_READS_HANG, TIER_WRITES_HANG, Disk, FaultSwitch,
+                                   disk_switch, tier_switch)
 from tests.harness.resp import is_error
 
 HOLD_SECONDS = 0.4
@@ -193,6 +193,20 @@ def slow_writes(fixture: HttpFixture) -> Delay:
     return slow._replace(stops_thread=True)
 
 
+def slow_settings(fixture: HttpFixture) -> Delay:
+    disk = Disk(disk_switch(f"{tempfile.mkdtemp(dir=fixture.folder)}/fault"))
+    server, _ = with_faults(fixture, lambda _: disk.switch, "--keep-settings", "yes")
+
+    @contextlib.contextmanager
+    def hold() -> Iterator[None]:
+        disk.set_state(Disk.NEXT_STOPS)
+        yield
+        disk.set_state(Disk.FREE)
+
+    return delay(fixture, server, "disk", "waiting for the disk", lambda number: ("ACL", "SETUSER", f"user{number}"),
+                 hold)
+
+
 def slow_loads(fixture: HttpFixture) -> Delay:
     store = fixture.endings.enter_context(HttpStore())
     server = fixture.server(*ONE_THREAD, "--map", f"key:* store http store-address {store.address} store-timeout 10m")
@@ -348,5 +362,5 @@ def lapsed_lease(fixture: HttpFixture) -> Delay:
 
 DELAYS = [slow_command, busy_thread, locked_key, paused_writes, slow_replica, pending_failover, pending_shutdown,
           slow_syncs, slow_writes, slow_loads, slow_write_through, slow_entry_processor, slow_tier, slow_backfill,
-          slow_migration]
+          slow_migration, slow_settings]
 LONG_DELAYS = [slow_demotion, slow_delivery, lapsed_lease]  # These take many seconds, or need ptrace.
