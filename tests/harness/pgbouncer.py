@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import socket
 import subprocess
 
@@ -61,6 +62,13 @@ class PgBouncer:
         assert self.process.poll() is None, self.log_file.read_text(encoding="utf-8")
         with socket.socket() as probe:
             return probe.connect_ex((HOST, self.port)) == 0
+
+    def lead_to(self, server: Postgres) -> None:
+        """Its clients keep their connections. The change takes effect a little later."""
+        text = self.file.read_text(encoding="utf-8")
+        self.file.write_text(text.replace(f" port={self.server.port}\n", f" port={server.port}\n"), encoding="utf-8")
+        self.server = server
+        self.process.send_signal(signal.SIGHUP)
 
     def address(self, database: str = "postgres", user: str = SUPERUSER) -> str:
         """It lacks the password, which is in the database's `password_file`."""

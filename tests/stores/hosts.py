@@ -3,10 +3,13 @@ from __future__ import annotations
 
 from tests.harness import HOST, until
 from tests.harness.fixtures.databases import MysqlTable, PostgresTable, RemoteTable
-from tests.harness.fixtures.stores import MAP, THROUGH, StoreFixture, map_of, with_each
+from tests.harness.fixtures.stores import MAP, THROUGH, StoreFixture, StoreNode, map_of, with_each
 from tests.harness.marks import long
 from tests.harness.relay import Relay
 from tests.harness.resp import is_error
+
+FOLLOWS = "follow yes store-timeout 2s"
+MIRRORS = f"{FOLLOWS} mirror yes"
 
 
 class Pair:
@@ -35,6 +38,10 @@ class Pair:
             return
         database.sql(f"ALTER SYSTEM SET default_transaction_read_only = {word}; SELECT pg_reload_conf()")
         until("the setting is in force", lambda: database.sql("SHOW transaction_read_only") == [word])
+
+    def publish(self) -> None:
+        for each in () if self.is_mysql else (self.first, self.second):
+            each.sql("BEGIN READ WRITE; CREATE PUBLICATION cobnut FOR TABLE texts; COMMIT")
 
     def switch_to(self, database: RemoteTable) -> None:
         """It promotes first, since a slow test would otherwise cause an outage."""
@@ -114,14 +121,84 @@ def test_name_moves(fixture: StoreFixture, database: RemoteTable) -> None:
 def test_stream_moves(fixture: StoreFixture, database: PostgresTable) -> None:
     """a followed map that has only hits leaves a host that has become read-only"""
     pair = Pair(fixture, database)
-    for each in (pair.first, pair.second):
-        each.sql("BEGIN READ WRITE; CREATE PUBLICATION cobnut FOR TABLE texts; COMMIT")
+    pair.publish()
     _, client = fixture.serve_maps(map_of(pair.texts, "follow yes"))
     for primary, value in ((pair.first, b"100"), (pair.second, b"200"), (pair.first, b"100")):
         pair.switch_to(primary)
         until("the map is in step", lambda: not is_error(client.call("MAP.SYNC", MAP)))
         assert client.call("GET", "m:1") == value
         until("the stream is there", lambda: primary.sql("SELECT active FROM pg_replication_slots") == ["t"])
+
+
+def await_rows(node: StoreNode, value: bytes) -> None:
+    until(f"the map is in step, and has {value!r}",
+          lambda: node.ask("MAP.SYNC", MAP) == b"OK" and node.ask("GET", "m:1") == value)
+
+
+def await_refusal(node: StoreNode, cause: str) -> None:
+    """A row that no server has cannot come from memory."""
+    until(f"loads fail since {cause}", lambda: cause in str(node.ask("GET", "m:none")))
+    assert is_error(node.ask("MAP.SYNC", MAP), "STORE")
+
+
+@long
+@with_each("postgres", "mysql")
+def test_no_way_back(fixture: StoreFixture, database: RemoteTable) -> None:
+    """while the primary is down, neither a running mirror nor a new one takes the old rows of a read-only host"""
+    pair = Pair(fixture, database)
+    pair.publish()
+    maps = map_of(pair.texts, f"{MIRRORS} max-stale 3s store-absent-ttl 0")
+    running, _ = fixture.serve_maps(maps)
+    await_rows(running, b"100")
+    pair.switch_to(pair.second)
+    await_rows(running, b"200")
+    pair.second.server.kill()
+    nodes = [running, fixture.serve_maps(maps)[0]]
+    for node in nodes:
+        await_refusal(node, "host 2 of the address does not answer")
+        assert node.ask("GET", "m:1") != b"100"
+    pair.second.server.start()
+    for node in nodes:
+        await_rows(node, b"200")
+
+
+@long
+@with_each("postgres", "mysql")
+def test_all_read_only(fixture: StoreFixture, database: RemoteTable) -> None:
+    """if all hosts are read-only, a mirror stays with the last primary, but only while all of them answer"""
+    pair = Pair(fixture, database)
+    pair.publish()
+    maps = map_of(pair.texts, f"{MIRRORS} max-stale 3s store-absent-ttl 0")
+    node, _ = fixture.serve_maps(maps)
+    pair.switch_to(pair.second)
+    await_rows(node, b"200")
+    pair.set_read_only(pair.second, True)
+    pair.second.sql("UPDATE texts SET body = '300'" if pair.is_mysql else
+                    "BEGIN READ WRITE; UPDATE texts SET body = '300'; COMMIT")
+    await_rows(node, b"300")
+    late, _ = fixture.serve_maps(maps)
+    if pair.is_mysql:
+        await_refusal(late, "none is known to have been the last primary")
+    else:
+        await_rows(late, b"100")
+    pair.first.server.kill()
+    await_refusal(node, "host 1 of the address does not answer")
+    pair.set_read_only(pair.second, False)
+    await_rows(node, b"300")
+
+
+@with_each("postgres")
+def test_read_only_on_purpose(fixture: StoreFixture, database: PostgresTable) -> None:
+    """beside a dead host, a read-only user follows, and so does an address that asks for a read-only server"""
+    pair = Pair(fixture, database)
+    pair.publish()
+    pair.first.server.kill()
+    pair.second.sql(f"""BEGIN READ WRITE; CREATE ROLE viewer SUPERUSER LOGIN PASSWORD '{pair.second.server.password}';
+                        ALTER ROLE viewer SET default_transaction_read_only = on; COMMIT""")
+    for store in (pair.texts.replace("user=postgres", "user=viewer"),
+                  pair.texts.replace("user=postgres", "user=postgres target_session_attrs=primary"),
+                  pair.first.fields_at(pair.second.server.port)):
+        await_rows(fixture.serve_maps(map_of(store, FOLLOWS))[0], b"200")
 
 
 @with_each("mysql")

@@ -429,6 +429,7 @@ class PostgresStream {
   }
 
   static void pass_marker(Member& member) {
+    if (member.phase != Phase::kFollows) PostgresConnection::outdate_all_plans();  // P4
     if (!std::exchange(member.is_accepted, true)) {
       member.feed->accept();
     } else if (member.phase != Phase::kFollows) {

@@ -2,10 +2,12 @@
 
 #include <poll.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "base/clock.h"
+#include "base/numbers.h"
 #include "base/thread.h"
 
 namespace cobnut::store_program {
@@ -31,8 +33,8 @@ Hosts& Hosts::of(const Settings& settings) {
 
 // ---- Several hosts
 
-MaybeFailure Hosts::choose(const Settings& settings, Endpoint& endpoint, const Connect& connect,
-                           Probe probe) {
+MaybeFailure Hosts::choose(const Settings& settings, size_t hosts, Endpoint& endpoint,
+                           const Connect& connect, Probe probe) {
   const int64_t began_us = monotonic_clock_us();
   const HostRole least = least_role_for(settings);
   MutexLock lock(mutex_);
@@ -42,42 +44,49 @@ MaybeFailure Hosts::choose(const Settings& settings, Endpoint& endpoint, const C
   const size_t expected = host_;
   lock.unlock();
 
-  const auto attempt = [&](HostRole role) {
-    MaybeFailure failure = connect(first(), role);
+  const auto attempt = [&](size_t from, HostRole role) {
+    MaybeFailure failure = connect(from, role);
     endpoint.is_chosen = !failure;
     if (endpoint.is_chosen_primary()) note_primary(endpoint);
     return failure;
   };
   const HostRole wanted = expects_primary || prefers_primary ? HostRole::kWritable : least;
-  MaybeFailure failure = attempt(wanted);
+  MaybeFailure failure = attempt(first(), wanted);
   if (failure && wanted != least) {
     if (expects_primary) {
       note_loss(expected, began_us);
       begin_search(settings, probe);
     }
-    failure = attempt(least);
+    failure = attempt(first(), least);
+  }
+  if (!failure && settings.follows && !may_be_primary(endpoint)) {
+    failure = find_stand_in(settings, hosts, endpoint, attempt);
+    if (has_stand_in()) begin_search(settings, probe);
   }
   // Another session may have found the primary meanwhile.
-  if (!failure && !suits(settings, endpoint)) failure = attempt(HostRole::kWritable);
+  if (!failure && !suits(settings, endpoint)) failure = attempt(first(), HostRole::kWritable);
   return failure ? failure : check(settings, endpoint, false);
 }
 
 // A former primary that returns may accept writes, so the known one comes first.
 size_t Hosts::first() const {
   const MutexLock lock(mutex_);
-  return primary_ == Primary::kLost ? host_ + 1 : host_;
+  return stand_in_.value_or(primary_ == Primary::kLost ? host_ + 1 : host_);
 }
 
 bool Hosts::suits(const Settings& settings, const Endpoint& endpoint) const {
   if (!endpoint.is_chosen)
     return !endpoint.has_chosen_role || endpoint.role >= least_role_for(settings);
+  const bool needs_stand_in = settings.follows && !may_be_primary(endpoint);
   const MutexLock lock(mutex_);
   if (primary_ == Primary::kKnown) return endpoint.is_chosen_primary() && endpoint.host == host_;
+  if (needs_stand_in && stand_in_ != endpoint.host) return false;
   return endpoint.role >= least_role_for(settings);
 }
 
 MaybeFailure Hosts::check(const Settings& settings, const Endpoint& endpoint, bool is_read_only) {
-  if (!suits(settings, endpoint)) return unavailable("another host has become the primary");
+  if (!suits(settings, endpoint))
+    return unavailable("another host has become the primary, or may have");
   if (!is_read_only || !endpoint.is_chosen_primary()) return {};
   note_loss(endpoint.host, monotonic_clock_us());
   return unavailable("the database has become read-only");
@@ -90,6 +99,8 @@ void Hosts::note_primary(const Endpoint& endpoint) {
   primary_ = Primary::kKnown;
   host_ = endpoint.host;
   found_at_us_ = endpoint.opened_at_us;
+  stand_in_.reset();
+  user_can_write_ = true;
 }
 
 void Hosts::note_loss(size_t host, int64_t seen_at_us) {
@@ -100,14 +111,16 @@ void Hosts::note_loss(size_t host, int64_t seen_at_us) {
 // A silent host takes seconds, for which no load should wait.
 void Hosts::begin_search(Settings settings, Probe probe) {
   if (settings.is_check) return;  // a check ends with static destructors
-  settings.is_read_only = false;
-  settings.loads = true;
+  Settings writer = settings, follower = std::move(settings);
+  writer.is_read_only = false;
+  writer.loads = follower.is_read_only = follower.follows = true;
   const MutexLock lock(mutex_);
   if (is_searching_) return;
-  Result<Thread> thread = start_thread("primary", [this, settings, probe] {
+  Result<Thread> thread = start_thread("primary", [this, writer, follower, probe] {
     do {
       poll(nullptr, 0, kSearchPauseMs);
-      probe(settings);
+      probe(writer);
+      if (has_stand_in()) probe(follower);
     } while (goes_on_searching());
   });
   is_searching_ = thread.ok();
@@ -116,8 +129,68 @@ void Hosts::begin_search(Settings settings, Probe probe) {
 
 bool Hosts::goes_on_searching() {
   const MutexLock lock(mutex_);
-  is_searching_ = primary_ == Primary::kLost;
+  is_searching_ = primary_ == Primary::kLost || stand_in_;
   return is_searching_;
+}
+
+// ---- A followed map without a primary
+
+// A read-only host may be a demoted primary or a replica that lags, and a host that does not answer
+// may have newer rows. So each host is asked. This stops at one that accepts writes after all.
+MaybeFailure Hosts::find_stand_in(const Settings& settings, size_t hosts, const Endpoint& endpoint,
+                                  const Connect& connect) {
+  const int64_t began_us = monotonic_clock_us();
+  std::vector<size_t> candidates;
+  for (size_t host = 0; host < hosts; host++) {
+    const MaybeFailure failure = connect(host, HostRole::kStandby);
+    if (endpoint.is_chosen_primary()) return {};
+    if (failure || endpoint.host != host)
+      return drop_stand_in("host " + to_text(host + 1) + " of the address does not answer");
+    if (endpoint.role == HostRole::kReadOnly) candidates.push_back(host);
+  }
+  const std::optional<size_t> newest = newest_of(settings, candidates);
+  if (!newest) return drop_stand_in("none is known to have been the last primary");
+  if (connect(*newest, HostRole::kReadOnly) || endpoint.host != *newest)
+    return drop_stand_in("the last primary does not answer");
+  note_stand_in(endpoint, began_us);
+  return {};
+}
+
+// A replica of MySQL looks like a read-only primary. A standby of PostgreSQL is no candidate.
+std::optional<size_t> Hosts::newest_of(const Settings& settings,
+                                       const std::vector<size_t>& candidates) const {
+  const MutexLock lock(mutex_);
+  const bool has_met_primary = primary_ != Primary::kNeverMet;
+  if (has_met_primary && std::ranges::count(candidates, host_) > 0) return host_;
+  const bool takes_first = !has_met_primary && settings.kind == DriverKind::kPostgres;
+  if (candidates.empty() || (candidates.size() > 1 && !takes_first)) return std::nullopt;
+  return candidates[0];
+}
+
+void Hosts::note_stand_in(const Endpoint& endpoint, int64_t seen_at_us) {
+  const MutexLock lock(mutex_);
+  if (primary_ == Primary::kKnown || seen_at_us < std::max(found_at_us_, stand_in_dropped_at_us_))
+    return;
+  stand_in_ = endpoint.host;
+  if (endpoint.has_read_only_user) user_can_write_ = false;
+}
+
+Failure Hosts::drop_stand_in(const std::string& cause) {
+  const MutexLock lock(mutex_);
+  stand_in_.reset();
+  stand_in_dropped_at_us_ = monotonic_clock_us();
+  return unavailable("no host accepts writes, and a read-only one may have old rows: " + cause);
+}
+
+bool Hosts::has_stand_in() const {
+  const MutexLock lock(mutex_);
+  return stand_in_.has_value();
+}
+
+// A user that is always read-only cannot see whether the server is.
+bool Hosts::may_be_primary(const Endpoint& endpoint) const {
+  const MutexLock lock(mutex_);
+  return endpoint.role == HostRole::kWritable || (endpoint.has_read_only_user && !user_can_write_);
 }
 
 // ---- One name for several servers

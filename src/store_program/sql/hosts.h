@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "store_program/driver.h"
@@ -22,7 +24,8 @@ struct Endpoint {
   HostRole role = HostRole::kStandby;
   std::string server;  // tells apart the servers behind one name
   int64_t opened_at_us = 0;
-  bool has_chosen_role = false;  // libpq has looked for the least role of the map that connected
+  bool has_chosen_role = false;     // libpq has looked for the least role of the map that connected
+  bool has_read_only_user = false;  // the user's own setting makes it read-only, not the server's
 
   bool is_chosen_primary() const { return is_chosen && role == HostRole::kWritable; }
 };
@@ -38,8 +41,8 @@ class Hosts {
 
   // For an address with several hosts. If a map that only reads has to do without the primary, a
   // thread runs `probe` once a second until there is one again.
-  MaybeFailure choose(const Settings& settings, Endpoint& endpoint, const Connect& connect,
-                      Probe probe);
+  MaybeFailure choose(const Settings& settings, size_t hosts, Endpoint& endpoint,
+                      const Connect& connect, Probe probe);
   size_t first() const;  // the host to try first
 
   // Whether a map with these settings may still use the session.
@@ -54,6 +57,15 @@ class Hosts {
  private:
   enum class Primary : uint8_t { kNeverMet, kKnown, kLost };
 
+  MaybeFailure find_stand_in(const Settings& settings, size_t hosts, const Endpoint& endpoint,
+                             const Connect& connect);
+  std::optional<size_t> newest_of(const Settings& settings,
+                                  const std::vector<size_t>& candidates) const;
+  void note_stand_in(const Endpoint& endpoint, int64_t seen_at_us);
+  Failure drop_stand_in(const std::string& cause);
+  bool has_stand_in() const;
+  bool may_be_primary(const Endpoint& endpoint) const;
+
   void note_primary(const Endpoint& endpoint);
   void note_loss(size_t host, int64_t seen_at_us);
   void begin_search(Settings settings, Probe probe);
@@ -63,6 +75,10 @@ class Hosts {
   Primary primary_ GUARDED_BY(mutex_) = Primary::kNeverMet;
   size_t host_ GUARDED_BY(mutex_) = 0;  // the current or last primary
   int64_t found_at_us_ GUARDED_BY(mutex_) = 0;
+  // The read-only host that followed maps may use, since all hosts answer and none accepts writes.
+  std::optional<size_t> stand_in_ GUARDED_BY(mutex_);
+  int64_t stand_in_dropped_at_us_ GUARDED_BY(mutex_) = 0;
+  bool user_can_write_ GUARDED_BY(mutex_) = false;  // as far as the last primary has shown
   bool is_searching_ GUARDED_BY(mutex_) = false;
   std::string writer_server_ GUARDED_BY(mutex_);
   int64_t writer_moved_at_us_ GUARDED_BY(mutex_) = 0;

@@ -22,7 +22,8 @@ constexpr size_t kCallsOfPlansMax = 20'000;
 
 // They last for one transaction.
 constexpr char kSetUpSql[] =
-    "SELECT current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),"
+    "SELECT current_setting('transaction_read_only'), pg_is_in_recovery(),"
+    " set_config('statement_timeout', $1, true),"
     " set_config('idle_in_transaction_session_timeout', $2, true)";
 // Only our queries get these formats. Defaults and triggers see those of any other client.
 constexpr char kOurFormatsSql[] =
@@ -204,6 +205,7 @@ class Postgres final : public Database {
     const size_t reply = connection_.send(call);
     connection_.send_commit();
     const MaybeFailure failure = finish();
+    if (auto moved = failure ? MaybeFailure() : refuse_standby()) return moved;
     if (!failure) take_result(reply, call);
     // The database's encoding lacks a character of the key, which is therefore absent.
     const bool is_unknown_key =
@@ -345,6 +347,7 @@ class Postgres final : public Database {
   void send_set_up(Access access) {
     connection_.send_begin(access == Access::kRead ? "BEGIN ISOLATION LEVEL READ COMMITTED"
                                                    : "BEGIN");
+    connection_.renew_old_plans();
     session_.is_changing = access == Access::kWrite;
     shared_->time_at_begin_ms = to_text(std::max<int64_t>(time_left_ms(), 1));
     shared_->has_our_formats = access == Access::kRead;
@@ -353,6 +356,13 @@ class Postgres final : public Database {
                          {shared_->time_at_begin_ms, to_text(settings_.timeout_ms + kGraceMs)});
     if (session_.table_wait_ms > 0)
       connection_.send(kLimitTableWaitSql, {to_text(session_.table_wait_ms)});
+  }
+
+  // A pooler may give any transaction to another server, while the connection stays.
+  MaybeFailure refuse_standby() {
+    if (!settings_.follows || connection_.cell(shared_->set_up, 0, 1) != "t") return {};
+    connection_.close();
+    return follows_standby();
   }
 
   void send_limits(bool with_our_formats) {

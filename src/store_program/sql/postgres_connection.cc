@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <atomic>
 
 #include "base/clock.h"
 #include "base/numbers.h"
@@ -15,6 +16,13 @@ namespace {
 
 constexpr int kConnectSecondsMin = 2;      // libpq knows no shorter time
 constexpr size_t kPlannedSourcesMax = 64;  // since maps come and go
+constexpr int64_t kPlanAgeUsMax = 1'000'000;
+
+std::atomic<int64_t> plans_outdated_at_us = 0;
+
+constexpr char kHasReadOnlyUserSql[] =
+    "SELECT FROM pg_settings WHERE name = 'default_transaction_read_only'"
+    " AND source IN ('user', 'database user', 'client')";
 
 // Another client of a pooler may have changed these in the session. The session's own path stays
 // after the default, because the pooler itself may have set it.
@@ -79,7 +87,11 @@ MaybeFailure PostgresConnection::open() {
   };
   if (address.hosts() == 1 || address.has_own_role || address.is_balanced)
     return connect_to(0, least_role_for(settings_));
-  return hosts_.choose(settings_, endpoint_, connect_to,
+  const auto examine = [&](size_t first, HostRole least) {
+    MaybeFailure failure = connect_to(first, least);
+    return failure || endpoint_.role != HostRole::kReadOnly ? failure : ask_why_read_only();
+  };
+  return hosts_.choose(settings_, address.hosts(), endpoint_, examine,
                        [](const Settings& settings) { PostgresConnection(settings).open(); });
 }
 
@@ -95,6 +107,14 @@ MaybeFailure PostgresConnection::begin_pipelines() {
     endpoint_.role = text(properties, 0, 2) == "on" ? HostRole::kReadOnly : HostRole::kWritable;
   endpoint_.server = text(properties, 0, 3);
   return {};
+}
+
+// Some databases hide pg_settings.
+MaybeFailure PostgresConnection::ask_why_read_only() {
+  const size_t found = send_once(kHasReadOnlyUserSql);
+  const MaybeFailure failure = finish(monotonic_clock_ms() + settings_.timeout_ms);
+  endpoint_.has_read_only_user = !failure && rows(found) > 0;
+  return failure && failure->ends_session() ? failure : MaybeFailure();
 }
 
 MaybeFailure PostgresConnection::connect(const std::string& replication_name) {
@@ -238,6 +258,16 @@ void PostgresConnection::forget_plans() {
   if (!plans_.empty()) send_once("DEALLOCATE ALL");
   plans_.clear();
   planned_columns_.clear();
+}
+
+void PostgresConnection::outdate_all_plans() { plans_outdated_at_us = monotonic_clock_us(); }
+
+// Unlike DEALLOCATE, this also reaches the plans in functions.
+void PostgresConnection::renew_old_plans() {
+  const int64_t now_us = monotonic_clock_us();
+  if (planned_since_us_ > std::max(now_us - kPlanAgeUsMax, plans_outdated_at_us.load())) return;
+  if (is_direct_ || is_pinned_) send_once("DISCARD PLANS");
+  planned_since_us_ = now_us;
 }
 
 // Another client may have used the session before the columns changed.

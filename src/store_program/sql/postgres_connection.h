@@ -36,6 +36,7 @@ struct PostgresSession : DatabaseSession {
   };
   std::unordered_map<std::string, Plan> plans_;                   // by SQL
   std::unordered_map<std::string, std::string> planned_columns_;  // by their source
+  int64_t planned_since_us_ = 0;                                  // no plan of the session is older
   std::string name_prefix_;
   std::string unnamed_sql_;  // the unnamed statement of the current pipeline
   size_t requests_ = 0, finished_requests_ = 0;
@@ -78,6 +79,10 @@ class PostgresConnection : private PostgresSession {
   void forget_plans();
   // Forgets them if the source, such as a table, had other columns when they were made.
   void keep_plans_for(const std::string& source, const std::string& columns);
+  // A plan keeps the row-level policies that applied when it was made, even if a role's groups or
+  // attributes change. So this renews the plans after a second, and after outdate_all_plans().
+  void renew_old_plans();
+  static void outdate_all_plans();  // reaches all sessions, from any thread
 
   // Waits for all that has been sent, and returns its first failure.
   MaybeFailure finish(int64_t deadline_ms);
@@ -104,6 +109,7 @@ class PostgresConnection : private PostgresSession {
 
  private:
   MaybeFailure begin_pipelines();
+  MaybeFailure ask_why_read_only();
   MaybeFailure log_in(const PostgresAddress& address, size_t first, HostRole least,
                       const std::string& replication_name);
   const char* prepare(const std::string& sql, bool keeps_plan);

@@ -1,4 +1,6 @@
 """P4: which DDL of PostgreSQL reports all keys, and what no stream can follow."""
+from tests.harness import until
+
 from .fixture import flags_of
 from .follow_tables import BY_ROOT, BY_SCHEMA, PARTS, PLAIN, PUBLISH, UPDATE, expect
 from .streams import ALL, Stream, StreamFixture
@@ -69,6 +71,31 @@ def test_hidden_ddl(fixture: StreamFixture) -> None:
         with Stream(fixture).accepted() as stream:
             fixture.sql(statements)
             assert ALL in stream.sync(), statements
+
+
+def test_policies_of_roles(fixture: StreamFixture) -> None:
+    """after a change of a role, loads get its new policies, also through a view, in a function or without a stream"""
+    fixture.create(PLAIN + """
+        CREATE ROLE readers; CREATE ROLE maker IN ROLE pg_read_all_data; GRANT SELECT ON t TO cache;
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t TO readers USING (true);
+        CREATE VIEW v AS TABLE t; ALTER VIEW v OWNER TO maker;
+        CREATE FUNCTION all_rows() RETURNS SETOF t LANGUAGE plpgsql AS 'BEGIN RETURN QUERY TABLE t; END';""" + PUBLISH)
+    sources: list[tuple[str, dict[str, object]]] = [
+        ("cache", {}), ("maker", {"table": "v", "follow_tables": "t.id"}),
+        ("cache", {"load": "SELECT id, body FROM all_rows() WHERE id = ANY($1)", "follow_tables": "t.id"})]
+    for role, source in sources:
+        with fixture.follow(**source) as stream, fixture.client() as client:
+            for statement, body in ((f"GRANT readers TO {role}", b"old"), (f"REVOKE readers FROM {role}", None),
+                                    (f"ALTER ROLE {role} BYPASSRLS", b"old"), (f"ALTER ROLE {role} NOBYPASSRLS", None),
+                                    (f"ALTER ROLE {role} SUPERUSER", b"old"), (f"ALTER ROLE {role} NOSUPERUSER", None)):
+                client.call("GET", 1)
+                expect(fixture, stream, statement, ALL)
+                assert client.call("GET", 1) == body, (source, statement)
+
+    client = fixture.start(follow="no")
+    assert client.call("GET", 1) is None
+    fixture.sql("GRANT readers TO cache")
+    until("the policy applies", lambda: client.call("GET", 1) == b"old")
 
 
 def test_blind_spots(fixture: StreamFixture) -> None:

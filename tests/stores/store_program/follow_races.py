@@ -8,6 +8,7 @@ from tests.harness.postgres import Postgres
 
 from .fixture import fails, flags_of
 from .follow_tables import PLAIN, PUBLISH, UPDATE, expect
+from .mirror_rows import MIRROR
 from .streams import SqlSession, Stream, StreamFixture
 
 
@@ -108,6 +109,28 @@ def test_failover(fixture: StreamFixture) -> None:
     stream.ends("does not have the stream's slot")
     Stream(fixture).accepted()
     assert early.call("GET", 1) == b"new"
+
+
+def test_pooler_moves(fixture: StreamFixture) -> None:
+    """if a pooler leads open connections to a standby, a polled stream ends, and loads and scans of followers fail"""
+    fixture.create(PLAIN + "CREATE MATERIALIZED VIEW m AS TABLE t")
+    standby = fixture.endings.enter_context(Postgres(standby_of=fixture.server))
+    pooler = fixture.endings.enter_context(PgBouncer(fixture.server, "transaction", users=("postgres", "cache")))
+    fixture.settings["address"] = pooler.address(fixture.name, "cache")
+    follower, unfollowed = fixture.start(), fixture.start(follow="no")
+    stream, scanner = fixture.follow(table="m", **MIRROR), fixture.client()
+    assert stream.sync() == [] and follower.call("GET", 1) == unfollowed.call("GET", 1) == b"old"
+    assert scanner.call("SCAN", 0)[1] == [b"1"]
+
+    pooler.lead_to(standby)
+    until("the pooler has moved", lambda: pooler.sql("SELECT pg_is_in_recovery()", fixture.name) == ["t"])
+    stream.ends("is a standby")
+    fails(follower.call("GET", 1), "TRYAGAIN", "is a standby")
+    fails(scanner.call("SCAN", 0), "TRYAGAIN", "is a standby")
+    assert unfollowed.call("GET", 1) == b"old"
+
+    pooler.lead_to(fixture.server)
+    until("loads are back", lambda: follower.call("GET", 1) == b"old")
 
 
 def test_endings(fixture: StreamFixture) -> None:

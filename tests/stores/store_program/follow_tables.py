@@ -5,7 +5,7 @@ import itertools
 import pathlib
 import random
 
-from tests.harness import until
+from tests.harness import manual, until
 from tests.harness.marks import long
 from tests.harness.programs import sanitizer
 
@@ -299,6 +299,22 @@ def test_check(fixture: StreamFixture) -> None:
     fixture.create("CREATE TABLE t (id int PRIMARY KEY, body text) PARTITION BY LIST (id); CREATE PUBLICATION cobnut")
     assert fixture.paste() == ["ALTER PUBLICATION cobnut ADD TABLE public.t;"]
     fixture.check(0)
+
+
+def test_child_identity(fixture: StreamFixture) -> None:
+    """the manual's statement and then the check's script make a one-to-many join follow a child that moves"""
+    page = manual.read("docs/databases/follow-postgres.md")
+    statement, = (block for block in manual.blocks(page) if "REPLICA IDENTITY" in block)
+    fixture.create(PLAIN + """
+        CREATE TABLE reviews (id int PRIMARY KEY, product int); INSERT INTO reviews VALUES (9, 1);
+        CREATE VIEW v AS SELECT t.id, count(*) AS body FROM t JOIN reviews r ON r.product = t.id GROUP BY t.id""")
+    fixture.settings |= {"table": "v", "follow_tables": "t.id, reviews.product"}
+    cause = "reviews has no replica identity that includes product"
+    assert cause in page
+    fixture.check(1, cause)
+    fixture.sql(statement)
+    fixture.paste()
+    expect(fixture, fixture.follow(), "UPDATE reviews SET product = 2", b"1", b"2")
 
 
 def test_safe_advice(fixture: StreamFixture) -> None:

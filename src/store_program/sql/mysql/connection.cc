@@ -116,7 +116,8 @@ MaybeFailure MysqlConnection::open() {
   // A single host may have any role, so loads go on while it is read-only.
   if (address_.hosts.size() == 1) return connect(0, HostRole::kStandby);
   return hosts_.choose(
-      settings_, endpoint_, [this](size_t first, HostRole least) { return connect(first, least); },
+      settings_, address_.hosts.size(), endpoint_,
+      [this](size_t first, HostRole least) { return connect(first, least); },
       [](const Settings& settings) { MysqlConnection(settings).open(); });
 }
 
