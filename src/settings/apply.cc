@@ -88,6 +88,15 @@ void drop_keys_of_other_stores(Server& server, const MapTable& before,
   }
 }
 
+// The logged age of a mirror may outlast its rows for a moment. A new mirror of that name must not
+// inherit it (F17).
+void note_new_mirrors(const Server& server, std::span<const StorePointer> stores_before) {
+  for (const StorePointer& store : server.stores.all()) {
+    if (store->mirror != nullptr && std::ranges::count(stores_before, store) == 0)
+      store->mirror->note_gap();
+  }
+}
+
 void follow_in_shards(Server& server, const Options& before, const Options& after,
                       Effects* effects) {
   if (after.maxmemory != before.maxmemory) server.follow_maxmemory();
@@ -98,6 +107,7 @@ void follow_in_shards(Server& server, const Options& before, const Options& afte
   const bool had_current_record = has_current_store_record(server);  // else older keys remain
   server.maps.follow(after);
   drop_keys_of_other_stores(server, *maps_before, stores_before);
+  note_new_mirrors(server, stores_before);
   if (had_current_record && may_publish(server)) renew_store_record(server, effects);
   server.follow_notifications();
   server.follow_import_mode();

@@ -19,7 +19,7 @@ from tests.harness.runner import Counts
 from tests.harness.values import await_sync
 
 from . import events
-from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture
+from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture, answer, answered
 from .rules import await_whole
 from .table import HASHES, ROWS, STEADY
 
@@ -165,6 +165,18 @@ def test_age_survives(fixture: MirrorFixture) -> None:
         fixture.connect(node).expect(f"MAP.FCALL price MATCH {MAP}", f"*{NOT_WHOLE}*")
     fixture.prepare(node)
     fixture.judge()
+
+
+def test_replaced_mirror(fixture: MirrorFixture) -> None:
+    """a map that becomes a mirror again at once has lost its rows, and does not serve with the earlier age"""
+    fixture.create()
+    node = fixture.mirror("", "--enable-protected-configs", "yes", *DURABLE)
+    client = fixture.connect(node)
+    for field, away, back in [("mirror", "no", "yes"), ("columns", "id,price", "id,*,expires")] * 2:
+        await_whole(node)
+        await_logged_age(node)
+        assert client.call_all([("MAP.SET", MAP, field, value) for value in (away, back)]) == [b"OK"] * 2
+        assert answered(lambda: answer(client.call(*COUNT.split()))) == [ROWS]
 
 
 def test_age_is_not_inherited(fixture: MirrorFixture) -> None:
