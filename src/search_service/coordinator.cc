@@ -24,7 +24,17 @@ bool may_mean(std::span<const Bytes> query, const search::Field& field) {
   return field.type == search::FieldType::kText || std::ranges::any_of(query, names_it);
 }
 
+bool is_mirrored(const Server& server, const Key& key) {
+  const Store* const store = server.stores.of_key(0, key.bytes);
+  return store != nullptr && store->mirror != nullptr;
+}
+
 }  // namespace
+
+bool is_defined_as(const LiveIndex& index, search::Definition definition) {
+  definition.tables = index.definition().tables;
+  return definition == index.definition();
+}
 
 IndexPointer index_for(const Indexes& indexes, Bytes name, std::span<const Bytes> query) {
   const std::optional<IndexSet::Named> named = indexes.find(name);
@@ -73,14 +83,17 @@ Coordinator::Report Coordinator::report(const IndexPointer& index) {
 // It tests the keys themselves, so it needs no finished backfill and works at maxmemory.
 void Coordinator::remove_documents(const search::Definition& definition) {
   Server& server = task_.server;
-  const auto extractor = task_.check(search::Extractor::make(definition));
   const IndexPointer index = index_for(task_.indexes, definition.name);
+  const bool is_live = index != nullptr && is_defined_as(*index, definition);
+  const auto extractor =
+      task_.check(search::Extractor::make(is_live ? index->definition() : definition));
   const bool lacks_keys = index != nullptr && index->lacks_keys();
   if (lacks_keys) catch_up(task_, *index);
   const auto is_document = [&](const search::StoredKey& key) {
     if (server.cluster.shows_slots() &&
         server.cluster.slots.state(slot_of(key.key.position)) == SlotState::kElsewhere)
       return false;
+    if (!task_.client.replays && is_mirrored(server, key.key)) return false;
     const search::Document document = extractor->extract(key);
     if (document.kind != search::Document::Kind::kIndexed) return false;
     return !lacks_keys || index->index.contains(document.id) ||

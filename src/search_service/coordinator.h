@@ -39,7 +39,8 @@ class Coordinator {
   };
   virtual Report report(const IndexPointer& index);
 
-  // Removes the keys that the index has, as MAP.CLEAR does: a DEL would delete rows of a store.
+  // Removes the keys that the index has, as MAP.CLEAR does: a DEL would delete rows of a store, and
+  // a mirror keeps its keys (F16).
   virtual void remove_documents(const search::Definition& definition);
 
  protected:
@@ -47,6 +48,9 @@ class Coordinator {
 };
 
 std::unique_ptr<Coordinator> make_coordinator(SearchTask& task);
+
+// Whether this definition of the catalog is the index's. The catalog has no types of columns.
+bool is_defined_as(const LiveIndex& index, search::Definition definition);
 
 // The index with this name or alias. During the backfill of FT.ALTER it is the previous one, if
 // these arguments of a query cannot mean a new field. nullptr: there is none.

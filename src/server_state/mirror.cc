@@ -242,6 +242,23 @@ void Mirror::inherit(uint64_t role_epoch, int64_t as_of_ms) {
   if (may_inherit(role_epoch)) age_.advance(role_epoch, as_of_ms);
 }
 
+// ---- in a cluster
+
+void Mirror::note_sync(int64_t began_us) {
+  const MutexLock lock(mutex_);
+  undelivered_sync_us_ = std::max(undelivered_sync_us_.value_or(began_us), began_us);
+}
+
+std::optional<int64_t> Mirror::undelivered_sync_us() const {
+  const MutexLock lock(mutex_);
+  return undelivered_sync_us_;
+}
+
+void Mirror::note_sync_delivered(int64_t began_us) {
+  const MutexLock lock(mutex_);
+  if (undelivered_sync_us_ == began_us) undelivered_sync_us_.reset();
+}
+
 // ---- for the loader
 
 std::vector<std::string> Mirror::next_keys(size_t count_max, uint64_t* last) const {

@@ -89,6 +89,11 @@ class Mirror final : public MutationListener {
   bool may_inherit(uint64_t role_epoch) const { return gap_role_epoch_.load() != role_epoch; }
   void inherit(uint64_t role_epoch, int64_t as_of_ms);
 
+  // -- in a cluster, the next query carries a MAP.SYNC to the other masters (X11)
+  void note_sync(int64_t began_us);
+  std::optional<int64_t> undelivered_sync_us() const;
+  void note_sync_delivered(int64_t began_us);  // A later one stays undelivered.
+
   // -- for the loader
   std::vector<std::string> next_keys(size_t count_max, uint64_t* last) const;
   void settle_up_to(uint64_t last);
@@ -161,6 +166,7 @@ class Mirror final : public MutationListener {
   uint64_t needed_ GUARDED_BY(mutex_) = 0;     // It is not whole before so many keys are settled.
   uint64_t last_lost_ GUARDED_BY(mutex_) = 0;  // It has no age before so many are.
   MirrorAge age_ GUARDED_BY(mutex_);
+  std::optional<int64_t> undelivered_sync_us_ GUARDED_BY(mutex_);
   std::string cause_ GUARDED_BY(mutex_), method_cause_ GUARDED_BY(mutex_);
 };
 

@@ -212,13 +212,14 @@ void cmd_map_load(Context& cx, Args args) {
 // ---- MAP.SYNC
 
 void await_sync(const std::shared_ptr<DeferredReply>& deferred, const StorePointer& store,
-                const SignalPointer& synced, int64_t until_ms) {
+                const SignalPointer& synced, int64_t began_us, int64_t until_ms) {
   if (!synced->has_fired() && !deferred->session().closing && monotonic_clock_ms() < until_ms) {
-    return deferred->home().signals.add(*synced, until_ms,
-                                        [=] { await_sync(deferred, store, synced, until_ms); });
+    return deferred->home().signals.add(
+        *synced, until_ms, [=] { await_sync(deferred, store, synced, began_us, until_ms); });
   }
   // A successor answers queries with the rows that it has got from this master (F17).
   if (store->mirror != nullptr && synced->has_fired()) {
+    store->mirror->note_sync(began_us);
     Server& server = deferred->home().server;
     need_all_changes(deferred->session(), server);
     if (server.aof.gates_writes())
@@ -238,12 +239,16 @@ void cmd_map_sync(Context& cx, Args args) {
   if (store == nullptr || !store->source.follows) return cx.reply.error(err::kNotFollowed);
   if (cx.server.replication.is_replica.load()) return cx.reply.error(err::kStoreOnReplica);
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
-  if (cx.server.cluster.shows_slots() && !cx.server.has_slots()) return cx.reply.ok();
+  const int64_t began_us = monotonic_clock_us();
+  if (cx.server.cluster.shows_slots() && !cx.server.has_slots()) {
+    if (store->mirror != nullptr) store->mirror->note_sync(began_us);
+    return cx.reply.ok();
+  }
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
   const bool awaits_pass = store->mirror != nullptr && store->mirror->needs_passes();
   const int64_t timeout_ms = std::max(store->tuning.timeout_ms.load(),
                                       awaits_pass ? store->freshness.max_stale_ms.load() : 0);
-  await_sync(deferred, store, store->sync(), monotonic_clock_ms() + timeout_ms);
+  await_sync(deferred, store, store->sync(), began_us, monotonic_clock_ms() + timeout_ms);
 }
 
 KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {

@@ -5,6 +5,7 @@
 #include "command_api/arguments.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
+#include "search_service/cluster/mirrors.h"
 #include "search_service/cluster/own_answer.h"
 #include "server_state/cluster_errors.h"
 
@@ -21,6 +22,7 @@ void answer_node(search_service::SearchTask& task, Args args, Reply& reply) {
   if (request.writes() && !may_write) task.fail("ERR this message needs FT._NODE WRITE");
   if (!task.ok()) return;
   task.set_timeout(request.timeout_ms);
+  if (request.is_query()) follow_syncs(task, request);
   const std::string answer = is_profiled ? encode(profiled_answer(task, request), task)
                                          : encode(own_answer(task, request), task);
   if (task.ok()) reply.bulk(answer);

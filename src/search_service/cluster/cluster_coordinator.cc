@@ -13,6 +13,7 @@
 #include "search/explain/profiler.h"
 #include "search/run/prepared_query.h"
 #include "search_service/cluster/masters.h"
+#include "search_service/cluster/mirrors.h"
 #include "search_service/cluster/own_answer.h"
 #include "search_service/coordinator.h"
 #include "server_state/cluster.h"
@@ -83,6 +84,7 @@ Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
     return Error{leveled.ok() ? kCatalogsDiffer : leveled.error()};
   }
   RETURN_IF_ERROR(masters_.check_coverage(*answers));
+  if (request.is_query()) masters_.check_mirrors(*answers);
   return answers;
 }
 
@@ -147,15 +149,19 @@ bool is_dropped(IndexPointer index) {
 Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRequest request) {
   request.index = index->definition().name;
   request.field_count = index->definition().fields.size();
+  const CarriedSyncs syncs(task_.server, index->definition());
   Result<Answers> answers = Answers();
   retry([&]() -> Status {
+    if (request.is_query()) syncs.add_to(request);
     request.digest = task_.indexes.index_set()->digest;
     if (is_dropped(index)) task_.fail(kDropped);
     const bool is_known = !request.is_recent() || !masters_.has_old_master();
     answers = is_known ? ask_whole(request) : Answers();
     return answers.ok() ? Status(Ok{}) : Error{answers.error()};
   });
-  return task_.admit() ? std::move(*answers) : Answers();
+  if (!task_.admit()) return {};
+  if (request.is_query() && !answers->empty()) syncs.note_delivered();
+  return std::move(*answers);
 }
 
 search::ResultRows ClusterCoordinator::find(const IndexPointer& index,
@@ -268,7 +274,7 @@ Coordinator::Report ClusterCoordinator::report(const IndexPointer& index) {
 
 void ClusterCoordinator::remove_documents(const search::Definition& definition) {
   const IndexPointer index = index_for(task_.indexes, definition.name);
-  if (index == nullptr || index->definition() != definition) return task_.fail(kDropped);
+  if (index == nullptr || !is_defined_as(*index, definition)) return task_.fail(kDropped);
   ask_about(index, {.kind = NodeRequest::Kind::kRemoveDocuments});
 }
 

@@ -1,6 +1,7 @@
 #include "search_service/cluster/masters.h"
 
 #include <algorithm>
+#include <map>
 #include <span>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "base/text.h"
 #include "resp/request_encoder.h"
 #include "search/explain/profiler.h"
+#include "search_service/cluster/mirrors.h"
 #include "search_service/cluster/own_answer.h"
 #include "search_service/search_task.h"
 #include "server_state/cluster.h"
@@ -151,7 +153,7 @@ Status Masters::await(Exchange& exchange, int64_t until_ms) {
   return Ok{};
 }
 
-// An error about the query itself reaches the client as it is.
+// An error about the query itself reaches the client as it is. Each master has its own stores.
 Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
                           const Response& response) {
   const std::string& text = response.text;
@@ -172,6 +174,8 @@ Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
     task_.fail("ERR " + describe(node) + " cannot search: it does not know FT._NODE");
   } else if (starts_with_any(text, {"NOAUTH", "NOPERM", "WRONGPASS", "ERR AUTH", "DENIED"})) {
     task_.fail("ERR " + refusal);
+  } else if (text.starts_with("STORE ")) {
+    task_.fail(text + " (on " + describe(node) + ")");
   } else if (!starts_with_any(text, {"TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY",
                                      "INDETERMINATE", "BUSY", "ERR max number of clients"})) {
     task_.fail(text);
@@ -205,6 +209,22 @@ Status Masters::check_coverage(const Answers& answers) {
   }
   if (next < kSlots) return Error{"no master has answered for slot " + std::to_string(next)};
   return Ok{};
+}
+
+void Masters::check_mirrors(const Answers& answers) {
+  std::map<std::string, const NodeView*> mirrored;  // by the name of the map
+  for (size_t i = 0; i < answers.size(); i++) {
+    for (std::string& map : mirrors_of(answers[i]).value_or(std::vector<std::string>()))
+      mirrored.emplace(std::move(map), asked_[i]);
+  }
+  for (const auto& [map, node] : mirrored) {
+    for (size_t i = 0; i < answers.size(); i++) {
+      const std::optional<std::vector<std::string>> its = mirrors_of(answers[i]);
+      if (!its || std::ranges::count(*its, map) > 0) continue;
+      return task_.fail("STORE map '" + printable(map) + "' is not whole: " + describe(*node) +
+                        " mirrors it, but " + describe(*asked_[i]) + " does not");
+    }
+  }
 }
 
 }  // namespace cobnut::search_service

@@ -30,6 +30,8 @@ class Masters {
   bool has_old_master() const { return has_old_master_; }
   // Whether the answers of the last ask() cover each slot once, with all its keys.
   Status check_coverage(const Answers& answers);
+  // Fails the task if only some masters of the last ask() have answered a query from a mirror.
+  void check_mirrors(const Answers& answers);
 
  private:
   Status choose_nodes();

@@ -57,7 +57,7 @@ struct NodeRequest {
   search::Selection selection = {};        // kFind
   search::FieldNumber tag_field = 0;       // kListTags
   std::vector<uint64_t> hashes = {};       // kCompare: the hashes of the sender's entries
-  std::vector<EncodedEntry> entries = {};  // both merges
+  std::vector<EncodedEntry> entries = {};  // both merges. In a query: see mirrors.h
   search::Recipe recipe = {};  // kAggregate. Its defaults are sent as `selection.options`
 
   bool is_recent() const { return kind >= Kind::kPeek; }
@@ -79,6 +79,7 @@ struct NodeAnswer {
   std::vector<std::string> tags = {};  // kListTags
   search::IndexStats stats = {};       // kReport, like `state`
   search::IndexState state = {};
+  // The answer to a query uses these two as mirrors.h says.
   std::vector<uint64_t> hashes = {};       // kCompare: the hashes of the node's entries
   std::vector<EncodedEntry> entries = {};  // kCompare: those that the sender lacks
   // kAggregate. A target of MIGRATE gives none, since the source may count the same keys.

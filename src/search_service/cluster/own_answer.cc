@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/stable_hash.h"
 #include "search/aggregate/aggregate_plan.h"
+#include "search_service/cluster/mirrors.h"
 #include "search_service/coordinator.h"
 #include "search_service/covered_stores.h"
 #include "search_service/index_view.h"
@@ -160,8 +161,11 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
     const IndexView waited(task, index);
   }
   QueryGate gate(task);  // The same holds while a mirror is not whole.
-  if (task.ok() && index != nullptr && request.is_query())
-    gate.pass(covered_stores(task.server, index->definition()));
+  if (task.ok() && index != nullptr && request.is_query()) {
+    const std::vector<StorePointer> stores = covered_stores(task.server, index->definition());
+    gate.pass(stores);
+    add_mirrors(answer, stores);
+  }
   gate.rely_on_snapshot();
   if (!task.admit()) return answer;
 

@@ -16,13 +16,13 @@ namespace {
 constexpr size_t kMirrorBatchKeysMax = 1000, kMirrorBatchBytes = 1 << 20;
 constexpr int64_t kMirrorSleepMs = 50, kMirrorRetryMs = 250, kMirrorLogEveryMs = 10'000;
 
-bool has_open_slot(const Server& server) {
-  if (!server.cluster.shows_slots()) return false;
+std::optional<uint32_t> first_open_slot(const Server& server) {
+  if (!server.cluster.shows_slots()) return std::nullopt;
   for (uint32_t slot = 0; slot < kSlots; slot++) {
     const SlotState state = server.cluster.slots.state(slot);
-    if (state == SlotState::kMigrating || state == SlotState::kImporting) return true;
+    if (state == SlotState::kMigrating || state == SlotState::kImporting) return slot;
   }
-  return false;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -227,11 +227,12 @@ void MirrorLoader::compare_segment(Shard& shard, MapNumber map) {
 // Reads one page of the table's keys, and marks those that memory lacks.
 bool MirrorLoader::scan() {
   // MIGRATE must be able to empty a slot, so no scan begins while one is migrating or importing.
-  if (scan_.cursor == "0" && has_open_slot(server_)) {
-    postpone_scan(MirrorState::kWaiting, "a slot is migrating");
-    return false;
-  }
   if (scan_.cursor == "0") {
+    if (const std::optional<uint32_t> slot = first_open_slot(server_)) {
+      postpone_scan(MirrorState::kWaiting,
+                    "slot " + std::to_string(*slot) + " is migrating key by key");
+      return false;
+    }
     scan_.keyless = {};
     mirror_.scanned_rows.store(0);
   }

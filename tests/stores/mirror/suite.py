@@ -8,10 +8,10 @@ import random
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import ages, column_types, joins, limits, rules, trials, views
+from . import ages, clusters, column_types, joins, limits, rules, trials, views
 from .fixture import MirrorFixture
 
-SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, joins, column_types, views), jobs=3,
+SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, clusters, joins, column_types, views), jobs=3,
               options="--seed 1", seconds=25, long_options="--seconds 60")
 
 

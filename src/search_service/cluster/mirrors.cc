@@ -1,0 +1,88 @@
+#include "search_service/cluster/mirrors.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "base/text.h"
+#include "search_service/covered_stores.h"
+#include "search_service/search_task.h"
+#include "server_state/mirror.h"
+
+namespace cobnut::search_service {
+namespace {
+
+// Only a span of time means the same on two machines. The margin covers rounding, and clocks whose
+// rates differ.
+bool has_commits_of(const Server& server, const Mirror& mirror, int64_t ago_ms) {
+  const int64_t margin_ms = 2 + ago_ms / 1000;
+  const std::optional<int64_t> as_of_ms = mirror.as_of_ms(server.replication.role_epoch.load());
+  return as_of_ms && monotonic_clock_ms() - *as_of_ms <= ago_ms - margin_ms;
+}
+
+// It gives up well before the task's timeout, whose error would not tell the cause.
+void await_sync(SearchTask& task, Store& store) {
+  constexpr int64_t kSyncMostMs = 2000;
+  const int64_t now_ms = monotonic_clock_ms();
+  const int64_t until_ms = now_ms + std::min(kSyncMostMs, (task.deadline_ms() - now_ms) / 2);
+  const SignalPointer synced = store.sync();
+  if (task.await(WaitKind::kStore, *synced, until_ms)) return;
+  const std::string cause = store.mirror->stats().cause;
+  task.fail("STORE map '" + printable(store.name) +
+            "' is not whole: it may lack commits from before MAP.SYNC" +
+            (cause.empty() ? "" : ": " + printable(cause)));
+}
+
+}  // namespace
+
+CarriedSyncs::CarriedSyncs(const Server& server, const search::Definition& definition) {
+  for (const StorePointer& store : covered_stores(server, definition)) {
+    if (store->mirror == nullptr) continue;
+    if (const std::optional<int64_t> began_us = store->mirror->undelivered_sync_us())
+      syncs_.push_back({store, *began_us});
+  }
+}
+
+void CarriedSyncs::add_to(NodeRequest& query) const {
+  query.entries.clear();
+  for (const auto& [store, began_us] : syncs_) {
+    const int64_t ago_ms = (monotonic_clock_us() - began_us) / 1000;
+    query.entries.emplace_back(store->name, std::to_string(ago_ms));
+  }
+}
+
+void CarriedSyncs::note_delivered() const {
+  for (const auto& [store, began_us] : syncs_) store->mirror->note_sync_delivered(began_us);
+}
+
+// A pass may take longer than a query can wait. So a mirror that needs one is left as it is.
+void follow_syncs(SearchTask& task, const NodeRequest& query) {
+  const Server& server = task.server;
+  if (server.replication.is_replica.load()) return;
+  for (const auto& [name, text] : query.entries) {
+    const std::optional<int64_t> ago_ms = parse_int(text);
+    if (!ago_ms || *ago_ms < 0) task.fail(kMalformedMessage);
+    if (!task.step()) return;
+    const StorePointer store = server.stores.find(name);
+    if (store == nullptr || store->mirror == nullptr || store->mirror->needs_passes()) continue;
+    if (!has_commits_of(server, *store->mirror, ago_ms.value_or(0))) await_sync(task, *store);
+  }
+}
+
+// The count tells a master without mirrors from one that says nothing.
+void add_mirrors(NodeAnswer& answer, const std::vector<StorePointer>& covered) {
+  for (const StorePointer& store : covered) {
+    if (store->mirror != nullptr) answer.entries.emplace_back(store->name, "");
+  }
+  answer.hashes = {answer.entries.size()};
+}
+
+std::optional<std::vector<std::string>> mirrors_of(const NodeAnswer& answer) {
+  if (answer.hashes.empty()) return std::nullopt;
+  std::vector<std::string> names;
+  names.reserve(answer.entries.size());
+  for (const EncodedEntry& entry : answer.entries) names.push_back(entry.first);
+  return names;
+}
+
+}  // namespace cobnut::search_service

@@ -1,0 +1,138 @@
+"""A query reads the mirrors of all masters."""
+import itertools
+import signal
+from typing import Any
+
+from tests.harness import HOST, until
+from tests.harness.fixtures.stores import MAP, StoreNode, map_of
+from tests.harness.resp import is_error
+from tests.harness.slots import slot_of
+from tests.harness.stores import signalled, store_programs
+
+from .column_types import EVENTS, ask, create_index, load_all, sync
+from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture
+from .rules import await_whole
+from .table import ROWS
+
+EVENT_ROWS = 20
+
+
+def two_masters(fixture: MirrorFixture, source: str, fields: str = MIRROR) -> tuple[StoreNode, StoreNode]:
+    fixture.flags += ["--map", f"{MAP} {map_of(source, fields)[MAP]}"]
+    one, other = fixture.mirrors = [node for node in fixture.cluster([{}] * 2) if isinstance(node, StoreNode)]
+    return one, other
+
+
+def two_mirrors(fixture: MirrorFixture) -> tuple[StoreNode, StoreNode]:
+    one, other = two_masters(fixture, fixture.create().fields)
+    fixture.prepare(one, other)
+    await_whole(one)
+    await_whole(other)
+    assert ask(one, *COUNT.split()) == [ROWS]
+    return one, other
+
+
+def search(query: str) -> list[object]:
+    return ["FT.SEARCH", "items", query, "LIMIT", 0, 0]
+
+
+def aggregation(query: str) -> list[object]:
+    return ["FT.AGGREGATE", "items", query, "GROUPBY", 0, "REDUCE", "COUNT", 0, "AS", "rows"]
+
+
+def count_in(reply: Any) -> int:
+    return int(reply[0] if len(reply) == 1 else reply[1][1])
+
+
+def await_error(node: StoreNode, query: list[object], ending: str) -> None:
+    def has_come() -> bool:
+        reply = node.ask(*query)
+        return is_error(reply, NOT_WHOLE) and bool(reply.endswith(ending))
+
+    until(f"the error ends with {ending}", has_come)
+
+
+def test_cluster_sync(fixture: MirrorFixture) -> None:
+    """after MAP.SYNC at one master, its queries show the commit in the rows of the other one too, or name that one"""
+    one, other = two_mirrors(fixture)
+    for price, query in enumerate([search, aggregation] * 5, 1000):
+        fixture.items.sql(f"UPDATE items SET price = {price}")
+        sync(one)
+        assert count_in(ask(one, *query(f"@price:[{price} {price}]"))) == ROWS
+    with signalled(store_programs(other), signal.SIGSTOP):
+        fixture.items.sql("UPDATE items SET price = 7")
+        assert ask(one, *COUNT.split()) == [ROWS], "an earlier MAP.SYNC must hold up no query"
+        sync(one)
+        for query in (search, aggregation):
+            await_error(one, [*query("@price:[7 7]"), "TIMEOUT", 1000],
+                        f"it may lack commits from before MAP.SYNC (on the master {other.address})")
+    assert ask(one, *search("@price:[7 7]")) == [ROWS]
+
+
+def test_open_slot(fixture: MirrorFixture) -> None:
+    """while a slot migrates key by key, the error of a query names it and the master; afterwards no row is missing"""
+    one, other = two_mirrors(fixture)
+    slot = max(slot_of(f"m:{row}") for row in range(1, ROWS + 1))
+    ending = f"slot {slot} is migrating key by key (on the master {other.address})"
+    other.order("CLUSTER", "SETSLOT", slot, "MIGRATING", one.id)
+    for query in (search, aggregation):
+        await_error(one, [*query("*"), "TIMEOUT", 1000], ending)
+    one.order("CLUSTER", "SETSLOT", slot, "IMPORTING", other.id)
+    other.order("MIGRATE", HOST, one.port, "", 0, 60_000, "KEYS", *other.ask("CLUSTER", "GETKEYSINSLOT", slot, 100))
+    assert is_error(reply := one.ask(*search("*"), "TIMEOUT", 1000), NOT_WHOLE, "Timeout"), reply
+    for node in (one, other):
+        node.order("CLUSTER", "SETSLOT", slot, "NODE", one.id)
+    fixture.settle()
+    fixture.judge()
+
+
+def await_mismatch(mirror: StoreNode, cache: StoreNode) -> None:
+    ending = f"the master {mirror.address} mirrors it, but the master {cache.address} does not"
+    for node, query in itertools.product((mirror, cache), (search, aggregation)):
+        await_error(node, query("*"), ending)
+
+
+def test_master_without_mirror(fixture: MirrorFixture) -> None:
+    """a query fails at each master if only one mirrors the map, and works if none does, or both"""
+    fixture.flags += ["--enable-protected-configs", "yes"]
+    one, other = two_mirrors(fixture)
+    other.order("MAP.SET", MAP, "mirror", "no")
+    await_mismatch(one, other)
+    other.order("MAP.SET", MAP, "mirror", "yes")
+    assert ask(one, *COUNT.split()) == [ROWS]
+    assert other.ask("MAP.DEL", MAP) == 1
+    await_mismatch(one, other)
+    one.order("MAP.SET", MAP, "mirror", "no")
+    for node in (one, other):
+        assert count_in(ask(node, *COUNT.split())) <= ROWS  # An index of a cache has only the keys in memory.
+
+
+def events_table(fixture: MirrorFixture) -> str:
+    database = fixture.database("postgres")
+    database.sql(EVENTS)
+    return f"{database.source} table t"
+
+
+def test_drop_index_of_mirror(fixture: MirrorFixture) -> None:
+    """FT.DROPINDEX DD drops an index with types of columns in a cluster, and the mirror keeps its keys"""
+    one, other = two_masters(fixture, events_table(fixture))
+    for name, schema in (("times", "at NUMERIC"), ("lists", "tags TAG"), ("i", "id NUMERIC")):
+        create_index(one, schema, name)
+    for node, name in ((one, "times"), (other, "lists")):
+        await_whole(one)
+        await_whole(other)
+        assert ask(node, "FT.SEARCH", name, "*", "LIMIT", 0, 0) == [EVENT_ROWS]
+        with signalled([*store_programs(one), *store_programs(other)], signal.SIGSTOP):
+            node.order("FT.DROPINDEX", name, "DD")
+            assert node.ask("FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [EVENT_ROWS]
+    assert one.ask("FT._LIST") == [b"i"]
+
+
+def test_drop_typed_documents(fixture: MirrorFixture) -> None:
+    """FT.DROPINDEX DD removes the cached keys that are documents only by the types of their columns"""
+    node, _ = fixture.serve_maps(map_of(events_table(fixture)))
+    load_all(node, EVENT_ROWS)
+    create_index(node, "at NUMERIC")
+    until("the index has the types", lambda: ask(node, "FT.SEARCH", "i", "*", "LIMIT", 0, 0) == [EVENT_ROWS])
+    node.order("FT.DROPINDEX", "i", "DD")
+    assert node.ask("DBSIZE") == 0
