@@ -35,17 +35,12 @@ struct KeptSetting {
 
   // -- The other fields belong to one server, and do not travel.
   bool is_forbidden = false;  // It changes a protected field, which this server does not allow.
-  // A digest of what this server's files said of the setting when it was kept, or one of these.
+  // What this server's files said of the setting when it was kept: a digest, and a user's rules.
   std::string basis = kUnknownBasis;
-  static constexpr char kUnknownBasis[] = "unknown", kEditedBasis[] = "edited";
-  static constexpr char kNewPasswordBasis[] = "new-password";  // Only requirepass was edited.
-  // It begins the basis of a user whose entry was edited, but not in its passwords.
-  static constexpr char kNewRulesBasis[] = "new-rules";
+  static constexpr char kUnknownBasis[] = "unknown";
+  static constexpr char kEditedMark[] = "edited ";  // It precedes a basis that the files have left.
 
-  bool has_new_rules() const { return basis.starts_with(kNewRulesBasis); }
-  bool is_outranked() const {
-    return basis == kEditedBasis || basis == kNewPasswordBasis || has_new_rules();
-  }
+  bool is_outranked() const { return basis.starts_with(kEditedMark); }
   bool is_same_change(const KeptSetting& other) const {
     return stamp == other.stamp && value == other.value;
   }

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "acl/user_merge.h"
 #include "base/text.h"
 #include "config/config_file.h"
 #include "server_state/user_sources.h"
@@ -59,14 +60,6 @@ void add_places_of_users(Configuration& read, const CommandLine& line, const acl
     read.places[name_of_user(user.name)] = user.written.place;
 }
 
-std::string password_rules_in(const std::string& rules) {
-  std::string found = "resetpass";
-  for (const Bytes rule : acl::rule_words(rules)) {
-    if (rule == "nopass" || rule.starts_with('#')) (found += ' ') += rule;
-  }
-  return found;
-}
-
 // Returns the user with these rules as it would be written, or nothing if they are wrong.
 SettingValue normalized_user(const SettingName& name, const std::string& rules) {
   const acl::Catalog catalog = catalog_of(command_table());
@@ -102,6 +95,17 @@ Result<acl::UserPointer> user_of(const std::string& name, const SettingValue& va
   return alone.begin()->second;
 }
 
+SettingValue value_after_edit(const SettingName& name, const SettingValue& before,
+                              const SettingValue& edited, const SettingValue& current) {
+  if (name.kind != SettingKind::kUser || !before || !edited || current == before) return edited;
+  if (!current || edited == before) return current;
+  const acl::Catalog catalog = catalog_of(command_table());
+  const auto user = [&](const SettingValue& rules) { return user_of(name.name, rules, {catalog}); };
+  Result<acl::UserPointer> was = user(before), wanted = user(edited), is = user(current);
+  if (!was.ok() || !wanted.ok() || !is.ok()) return edited;  // A later version wrote the rules.
+  return acl::merge_edit(**was, **wanted, **is, catalog).text();
+}
+
 std::string as_one_line(Bytes problems) {
   std::string line;
   for (const char c : problems) line += c == '\n' ? Bytes(". ") : Bytes(&c, 1);
@@ -124,19 +128,6 @@ SettingValue Configuration::with_own_password(const SettingValue& rules) const {
   const SettingValue user =
       normalized_user(kDefaultUserName, rules.value_or("") + " " + *entry(kDefaultUserName));
   return user ? user : value_in(values, kDefaultUserName);
-}
-
-SettingValue Configuration::passwords(const SettingName& name) const {
-  const SettingValue rules = entry(name);
-  if (name.kind != SettingKind::kUser || !rules) return std::nullopt;
-  return password_rules_in(*rules);
-}
-
-SettingValue Configuration::with_passwords_of(const SettingName& name,
-                                              const std::string& rules) const {
-  const SettingValue own = value_in(values, name);
-  const SettingValue user = normalized_user(name, *own + " " + password_rules_in(rules));
-  return user ? user : own;
 }
 
 bool Configuration::is_of_flag(const SettingName& name) const {

@@ -34,10 +34,6 @@ struct Configuration {
   bool sets_only_password(const SettingName& name) const;
   // Returns these rules of `default` with that password. REQUIRES: sets_only_password()
   SettingValue with_own_password(const SettingValue& rules) const;
-  // Returns the rules by which the entry of a user sets its passwords. Other settings have none.
-  SettingValue passwords(const SettingName& name) const;
-  // Returns the user of the files, with the passwords of these rules. REQUIRES: it exists.
-  SettingValue with_passwords_of(const SettingName& name, const std::string& rules) const;
   bool is_of_flag(const SettingName& name) const;  // Standard input counts as a flag.
   // Returns the settings whose entries differ in `newer`, with their values there.
   SettingValues edits_in(const Configuration& newer) const;
@@ -47,6 +43,10 @@ SettingValues values_of(const Options& options, const acl::UserList& users);
 // Returns nullptr if there is no value. No error shows a password.
 Result<acl::UserPointer> user_of(const std::string& name, const SettingValue& value,
                                  const acl::RuleContext& context);
+// Returns what becomes of a setting that is `current`, if its value in the files changes. A user
+// keeps what commands have changed beside the edit, and stays deleted.
+SettingValue value_after_edit(const SettingName& name, const SettingValue& before,
+                              const SettingValue& edited, const SettingValue& current);
 
 std::string as_one_line(Bytes problems);  // It joins the lines of an error for a reply.
 

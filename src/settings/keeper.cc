@@ -32,20 +32,19 @@ std::string names_for_log(const std::vector<std::string>& names) {
   return names.empty() ? "nothing" : printable(join(names, ", "), kNamesLoggedMax);
 }
 
-// An edit of requirepass changes only the password of `default`, and an edit of a user's other
-// rules leaves its passwords. An edit of another line, such as acl-pubsub-default, does not undo
-// what a command has changed.
+// An edit of another line, such as acl-pubsub-default, does not undo what a command has changed.
+// `kept` has the values that a start with the newer files would give to kept settings.
 SettingValues edits_to_apply(const Configuration& adopted, const Configuration& newer,
-                             const SettingValues& in_force) {
+                             const SettingValues& in_force, const SettingValues& kept) {
   SettingValues edits = adopted.edits_in(newer);
   for (auto& [name, value] : edits) {
-    const SettingValue now = value_in(in_force, name);
-    if (adopted.sets_only_password(name) && newer.sets_only_password(name)) {
-      value = newer.with_own_password(now);
-    } else if (adopted.entry(name) == newer.entry(name) && now != value_in(adopted.values, name)) {
+    const SettingValue before = value_in(adopted.values, name), now = value_in(in_force, name);
+    if (kept.contains(name)) {
+      value = kept.at(name);
+    } else if (adopted.entry(name) == newer.entry(name) && now != before) {
       value = now;
-    } else if (now && newer.passwords(name) && newer.passwords(name) == adopted.passwords(name)) {
-      value = newer.with_passwords_of(name, *now);
+    } else {
+      value = value_after_edit(name, before, value, now);
     }
   }
   return edits;
@@ -219,7 +218,7 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   const Configuration adopted = files_.adopted();
   SettingsDraft draft = ledger_.draft_now();
   const SettingValues in_force = values_of(draft.options, draft.users);
-  SettingValues edits = edits_to_apply(adopted, *newer, in_force);
+  SettingValues edits = edits_to_apply(adopted, *newer, in_force, ledger_.values_under(*newer));
   ReloadReport report = sort_edits(edits, in_force);
   if (newer->renames != adopted.renames) report.needs_restart.emplace_back("rename-command");
 

@@ -21,7 +21,6 @@ namespace {
 // may still have it. This many are, so that short-lived users do not fill the file.
 constexpr size_t kKeptDeletionsMax = 1000;
 
-constexpr char kPasswordBasis[] = "password-";  // It begins a basis that is only requirepass.
 constexpr char kNeedsProtectedConfigs[] =
     "it changes a protected field, and enable-protected-configs does not allow that here";
 
@@ -30,40 +29,42 @@ std::string flag_warning_of(const SettingName& name) {
          ", so each start undoes its kept value: move it into the configuration file";
 }
 
-// The basis of a user ends with this digest of its passwords in the files. Others have none.
-std::string passwords_in_basis(const Configuration& configuration, const SettingName& name) {
-  const SettingValue passwords = configuration.passwords(name);
-  return passwords ? ":" + digest_of_value(passwords) : "";
-}
-
+// A user's rules follow the digest, so that a later edit shows which of them it changes.
 std::string basis_in(const Configuration& configuration, const SettingName& name) {
   if (configuration.is_of_flag(name)) return KeptSetting::kUnknownBasis;
-  return (configuration.sets_only_password(name) ? kPasswordBasis : "") +
-         digest_of_value(configuration.entry(name)) + passwords_in_basis(configuration, name);
+  const SettingValue value = value_in(configuration.values, name);
+  return digest_of_value(configuration.entry(name)) +
+         (name.kind == SettingKind::kUser && value ? " " + *value : "");
 }
 
-// Returns the kept value, unless an edit outranks it. A new requirepass leaves the other rules, and
-// other new rules leave the passwords.
+struct BasisParts {
+  std::string digest;
+  SettingValue rules;
+};
+
+BasisParts parts_of_basis(const KeptSetting& entry) {
+  const std::string basis =
+      entry.basis.substr(entry.is_outranked() ? strlen(KeptSetting::kEditedMark) : 0);
+  const size_t blank = basis.find(' ');
+  if (blank == std::string::npos) return {basis, std::nullopt};
+  return {basis.substr(0, blank), basis.substr(blank + 1)};
+}
+
+// Returns the kept value, as far as no edit outranks it.
 SettingValue value_after_edits(const Configuration& configuration, const SettingName& name,
                                const KeptSetting& entry) {
-  if (entry.basis == KeptSetting::kNewPasswordBasis && configuration.sets_only_password(name))
-    return configuration.with_own_password(entry.value);
-  if (entry.has_new_rules() && entry.value && configuration.passwords(name))
-    return configuration.with_passwords_of(name, *entry.value);
-  return entry.is_outranked() ? value_in(configuration.values, name) : entry.value;
+  if (!entry.is_outranked()) return entry.value;
+  return value_after_edit(name, parts_of_basis(entry).rules, value_in(configuration.values, name),
+                          entry.value);
 }
 
-// Says which part of a kept setting the files now outrank. REQUIRES: its entry was edited.
-std::string basis_after_edit(const Configuration& configuration, const SettingName& name,
-                             const KeptSetting& entry) {
-  if (configuration.sets_only_password(name) &&
-      (entry.basis.starts_with(kPasswordBasis) || entry.basis == KeptSetting::kNewPasswordBasis))
-    return KeptSetting::kNewPasswordBasis;
-  const std::string passwords = passwords_in_basis(configuration, name);
-  const bool keeps_passwords =
-      entry.value && !passwords.empty() && entry.basis.ends_with(passwords) &&
-      configuration.with_passwords_of(name, *entry.value) != value_in(configuration.values, name);
-  return keeps_passwords ? KeptSetting::kNewRulesBasis + passwords : KeptSetting::kEditedBasis;
+// An edit that is undone no longer counts. That of a map does, since this server may not permit the
+// kept one.
+bool is_edited_in(const Configuration& configuration, const SettingName& name,
+                  const KeptSetting& entry) {
+  if (entry.is_outranked() && name.kind == SettingKind::kMap) return true;
+  return entry.basis != KeptSetting::kUnknownBasis &&
+         parts_of_basis(entry).digest != digest_of_value(configuration.entry(name));
 }
 
 // Returns what a start makes of a kept value. REQUIRES: configuration.is_of_flag(name)
@@ -77,14 +78,15 @@ SettingValue value_beside_flag(const Configuration& configuration, const Setting
 void note_edits(KeptSettings& kept, const Configuration& configuration, bool is_in_group) {
   for (auto& [name, entry] : kept.entries) {
     if (configuration.is_of_flag(name)) continue;
-    const std::string basis = basis_in(configuration, name);
-    if (entry.basis == KeptSetting::kUnknownBasis) entry.basis = basis;
-    if (entry.basis == basis) continue;
-    entry.basis = basis_after_edit(configuration, name, entry);
-    if (entry.basis != KeptSetting::kEditedBasis && !is_in_group) {
-      entry.value = value_after_edits(configuration, name, entry);
-      entry.basis = basis;
+    if (!is_edited_in(configuration, name, entry)) {
+      entry.basis = basis_in(configuration, name);
+      continue;
     }
+    if (!entry.is_outranked()) entry.basis.insert(0, KeptSetting::kEditedMark);
+    if (is_in_group) continue;
+    entry.value = value_after_edits(configuration, name, entry);
+    if (entry.value != value_in(configuration.values, name))
+      entry.basis = basis_in(configuration, name);
   }
   std::erase_if(kept.entries, [&](const auto& named) {
     return named.second.is_outranked() &&
@@ -349,7 +351,8 @@ void Ledger::adopt_overridden(SettingValues changes) {
   std::erase_if(changes, [this](const auto& change) { return !overrides_edit(change.first); });
   if (changes.empty()) return;
   for (const auto& [name, value] : changes) {
-    if (value == value_in(on_disk_->values, name)) continue;
+    const SettingValue before = value_in(configuration_.values, name);
+    if (value == value_after_edit(name, before, value_in(on_disk_->values, name), value)) continue;
     log::warning("config", "a command has changed %s, so its earlier edit in the file is ignored",
                  name.shown().c_str());
   }
@@ -506,6 +509,17 @@ void Ledger::follow_files() {
   KeptSettings next = kept();
   note_edits(next, configuration_, is_in_group_);
   replace(std::move(next));
+}
+
+SettingValues Ledger::values_under(const Configuration& newer) const {
+  KeptSettings next = kept();
+  note_edits(next, newer, is_in_group_);
+  SettingValues values;
+  for (const auto& [name, entry] : next.entries) {
+    if (name.kind != SettingKind::kMap && !newer.is_of_flag(name))
+      values[name] = value_after_edits(newer, name, entry);
+  }
+  return values;
 }
 
 SettingValues Ledger::edited_shared() const {

@@ -72,6 +72,8 @@ class Ledger {
   // -- Upkeep
   // Lets edited entries of the files outrank their kept settings.
   void follow_files();
+  // Returns the values that the kept users and options would have with these files.
+  SettingValues values_under(const Configuration& newer) const;
   // Returns the files' values of the shared settings that they outrank.
   SettingValues edited_shared() const;
   void retry();  // Tries again what could not be saved or applied.

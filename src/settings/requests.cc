@@ -50,6 +50,29 @@ void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredRepl
       });
 }
 
+// An edited user counts as set even if it stays the same, so that its edit is adopted.
+Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserList& loaded,
+                                                SettingsDraft& draft) {
+  const Configuration adopted = server.settings.keeper->files().adopted();
+  const SettingValues in_force = values_of(draft.options, draft.users);
+  const std::string implied_default = acl::User::initial(draft.options.requirepass).text();
+  SettingValues changes;
+  for (const auto& [user_name, user] : draft.users) {
+    if (!loaded.contains(user_name)) changes[{SettingKind::kUser, user_name}] = std::nullopt;
+  }
+  for (const auto& [user_name, user] : loaded) {
+    const SettingName name{SettingKind::kUser, user_name};
+    const SettingValue before = value_in(adopted.values, name), edited = user->text();
+    if (edited == before || (adopted.sets_only_password(name) && edited == implied_default))
+      continue;
+    changes[name] = value_after_edit(name, before, edited, value_in(in_force, name));
+  }
+  RETURN_IF_ERROR(draft.take(changes, server.users.rule_context(draft.options)));
+  std::set<SettingName> names;
+  for (const auto& [name, value] : changes) names.insert(name);
+  return names;
+}
+
 void warn_of_unshared_change(const Server& server, const SettingName& name) {
   if (server.cluster.group == nullptr || name.runtime() != Runtime::kShared) return;
   // A user's name may be a password that was typed in the wrong place.

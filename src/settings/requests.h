@@ -22,6 +22,11 @@ void defer_to_keeper(Context& cx, Args args, SettingsJob job);
 // REQUIRES: keeps_settings()
 void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredReply::Write then = {});
 
+// The edit of ACL LOAD. It applies what was edited in the aclfile, as a reload does, and deletes
+// the users that the file lacks. REQUIRES: keeps_settings()
+Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserList& loaded,
+                                                SettingsDraft& draft);
+
 // Call it after a change that keep-settings would share, but that was made without that option.
 void warn_of_unshared_change(const Server& server, const SettingName& name);
 

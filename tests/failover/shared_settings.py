@@ -206,6 +206,36 @@ def test_new_rules_revive_no_password(group: Group) -> None:
     assert all(admits(member, "app", "new") and not admits(member, "app", "old") for member in group.members)
 
 
+def test_edits_revive_no_user(group: Group) -> None:
+    """a user that is off and one that is deleted stay so, when their keys are edited in each member's file"""
+    master = form(group)
+    group.order("ACL", "SETUSER", "app", "off")
+    assert group.ask("ACL", "DELUSER", "gone") == 1
+    for member in [*group.replicas(), master]:
+        give_file(member, FILE.replace("+@all", "~cart:* +@all"))
+        assert fields_of(member.ask("CONFIG", "RELOAD"))["applied"] == [b"user app"]
+    until("the master shares the edit", lambda: b"~cart:*" in master.ask("CONFIG", "EXPORT"))
+    await_equal(group)
+    assert not any(admits(member, "app", "old") or admits(member, "gone", "pw") for member in group.members)
+
+
+def test_undone_edit_at_replica(group: Group) -> None:
+    """a replica whose edit is undone has the shared password and option again, and keeps them as the master"""
+    form(group)
+    wanted = change(group)
+    replica = group.replicas()[0]
+    for undo in (lambda: replica.ask("CONFIG", "RELOAD"), replica.restart):
+        give_file(replica, FILE.replace(">old", ">mistake").replace("100", "300"))
+        assert fields_of(replica.ask("CONFIG", "RELOAD"))["applied"] == [b"timeout", b"user app"]
+        give_file(replica, FILE)
+        undo()
+        assert settings_of(replica) == wanted
+    await_equal(group)
+    make_master(group, replica)
+    await_equal(group)
+    assert [settings_of(member) for member in group.members] == [wanted] * 3
+
+
 def test_old_deletion_stays(group: Group) -> None:
     """a user that only one member's file has stays deleted after 1,000 further deletions, until it is forgotten"""
     master = form(group, own_texts=("", "user eve on >pw\n", ""))

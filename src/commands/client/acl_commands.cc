@@ -211,12 +211,7 @@ void keep_loaded_users(Context& cx, Args args) {
   const auto edit = [&server](SettingsDraft& draft) -> Result<UserNames> {
     Result<acl::UserList> users = load_aclfile(server, draft.options);
     RETURN_IF_ERROR(users);
-    const SettingValues before = values_of(draft.options, draft.users);
-    draft.users = std::move(*users);
-    UserNames names;
-    for (const auto& change : changes_between(before, values_of(draft.options, draft.users)))
-      names.insert(change.first);
-    return names;
+    return take_loaded_users(server, *users, draft);
   };
   keep_change(cx, args, edit, [&server](Reply& reply) {
     log_warnings_about_rules(server, server.users.all());

@@ -61,7 +61,7 @@ def test_new_rules_revive_no_password(fixture: Settings) -> None:
     server = fixture.serve(FILE)
     run(fixture.connect(server), CHANGES)
     assert server.reload(FILE.replace("app on >old", "app on >old ~cart:*"))[0] == ["user app"]
-    for pattern in ("~cart:*", "~page:*", "~page:*"):
+    for pattern in ("~app:* ~cart:*", "~page:*", "~page:*"):
         assert server.admits("app", "new") and not server.admits("app", "old")
         assert fields_of(server.ask("ACL", "GETUSER", "app"))["keys"] == pattern
         server.write(FILE.replace("app on >old", "app on >old ~page:*"))
@@ -115,13 +115,16 @@ def test_forget_and_export(fixture: Settings) -> None:
 
 
 def test_acl_load_is_kept(fixture: Settings) -> None:
-    """ACL LOAD replaces the kept users by those of the file, and ACL SAVE makes them the file's"""
+    """ACL LOAD applies an edit and deletes the users that the file lacks, and ACL SAVE makes them the file's"""
     server = fixture.create(KEEPS + "aclfile users.acl\n")
     server.path("users.acl").write_text("user app on >one\n")
     server.restart()
-    fixture.connect(server).ok("ACL SETUSER app >two", "ACL SETUSER made on >pw", "ACL LOAD")
+    fixture.connect(server).ok("ACL SETUSER app >two", "ACL SETUSER made on >pw")
+    server.path("users.acl").write_text("user app on >three\n")
+    server.order("ACL", "LOAD")
     server.restart()
     assert server.ask("ACL", "USERS") == [b"app", b"default"] and not server.admits("app", "two")
+    assert server.admits("app", "three")
     fixture.connect(server).ok("ACL SETUSER made on >pw", "ACL SAVE", "ACL SETUSER made >more")
     server.restart()
     assert server.admits("made", "more")
