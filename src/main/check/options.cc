@@ -14,6 +14,16 @@ namespace {
 constexpr int64_t kFirstTrialPort = 7379;
 constexpr Bytes kFirstUnknownVersion = "8.9.0";  // Cobnut is compared with Redis 8.8.
 
+// INFO has a field such as db40 for each database with keys.
+int64_t databases_in_use(const Node& node) {
+  int64_t count = 0;
+  for (const auto& [field, value] : node.info()) {
+    const std::optional<int64_t> db = parse_int(field.starts_with("db") ? field.substr(2) : "");
+    if (db && *db < INT64_MAX) count = std::max(count, *db + 1);
+  }
+  return count;
+}
+
 // Managed services refuse CONFIG, but their INFO has the most important options.
 void take_info(const Node& node, Translation& translation) {
   const auto take = [&](const std::string& option, const std::string& field, bool is_yes_no) {
@@ -25,6 +35,8 @@ void take_info(const Node& node, Translation& translation) {
   take("maxmemory-policy", "maxmemory_policy", false);
   take("appendonly", "aof_enabled", true);
   take("cluster-enabled", "cluster_enabled", true);
+  if (const int64_t count = databases_in_use(node); count > Options().databases)
+    translation.take("databases", to_text(count));
 }
 
 // Cobnut's own options name its archive, its stores and its peers, which a trial must not use.
@@ -101,7 +113,7 @@ Status check_options(Source& source, const CheckFlags& flags, const CommandTable
     section.note("Cobnut follows Redis 8.8, and may lack later arguments of its commands.");
   translation.report();
   section.lines = translation.lines(trial_port(source));
-  for (std::string& line : translate_users(*users, commands, section))
+  for (std::string& line : translate_users(first, *users, commands, section))
     section.lines.push_back(std::move(line));
   try_file(section);
   if (flags.output == CheckFlags::Output::kText) section.lines.clear();

@@ -4,6 +4,7 @@
 
 #include "acl/user_list.h"
 #include "config/redis_conf.h"
+#include "main/check/deny_lists.h"
 #include "server_state/user_sources.h"
 
 namespace cobnut::check {
@@ -34,14 +35,15 @@ void add_user(Bytes line, const acl::RuleContext& context, acl::UserList& users,
 
 }  // namespace
 
-std::vector<std::string> translate_users(const Answer& acl_list, const CommandTable& commands,
-                                         Section& section) {
+std::vector<std::string> translate_users(const Node& source, const Answer& acl_list,
+                                         const CommandTable& commands, Section& section) {
   if (acl_list.is_error()) section.refused("Users", "ACL LIST", acl_list);
   const acl::Catalog catalog = catalog_of(commands);
   acl::UserList users;
   for (const Answer& line : acl_list.elements) add_user(line.text, {catalog}, users, section);
   for (const std::string& warning : warnings_about_rules(users, catalog))
     section.note(warning + ".");
+  if (source.info("cobnut_version").empty()) extend_deny_lists(users, catalog, section);
 
   std::vector<std::string> lines, locked;
   if (!users.contains(acl::kDefaultUser)) {

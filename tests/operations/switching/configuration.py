@@ -99,6 +99,37 @@ def test_managed_service(fixture: SwitchingFixture) -> None:
         client.expect("GET key", "NOAUTH*")
 
 
+def test_managed_databases(fixture: SwitchingFixture) -> None:
+    """without CONFIG, the file has enough databases for the keys"""
+    flags = ["--rename-command", "CONFIG", "", "--databases", 200, "--repl-diskless-sync-delay", 0]
+    source = fixture.source(flags=flags)
+    for db in (16, 140):
+        fixture.connect(source).ok(f"SELECT {db}", "SET far 1")
+        with fixture.trial(file_of(fixture, source), ["--replicaof", HOST, source.port]) as trial:
+            trial.await_link()
+            assert f"db{db}" in trial.info("keyspace")
+
+
+def test_deny_lists(fixture: SwitchingFixture) -> None:
+    """the report names the users that would gain Cobnut's own commands, and the file denies them those"""
+    users = {"app": "~* +@all -flushall -config|get -save", "writer": "~* +@write -flushdb", "admin": "~* +@all",
+             "chooser": "+ping (~* +@all -flushall -flushdb -config)", "safe": "~* +@all -@dangerous"}
+    for kind in fixture.kinds():
+        source = fixture.source(kind)
+        fixture.connect(source).ok(*(f"ACL SETUSER {name} on nopass {rules}" for name, rules in users.items()))
+        report = fixture.check(source)
+        report.expect("Options", "note", "rules of app.", "-map.clear -map.set", "-config|export", "-backup")
+        assert report.expect("Options", "note", "rules of writer.").endswith(": -map.clear")
+        report.expect("Options", "note", "rules of a selector of chooser.")
+        assert sum("get around" in note for note in report.findings("Options", "note")) == 3
+        with fixture.trial(report.lines("Options")) as trial:
+            for name in users:
+                with trial.client(name) as client:
+                    client.ok("SET key 1")
+                    client.expect("MAP.SET db:0 ttl 1h", "OK" if name == "admin" else "NOPERM*")
+                    client.expect("MAP.CLEAR db:0", "1" if name == "admin" else "NOPERM*")
+
+
 def test_refused_values(fixture: SwitchingFixture) -> None:
     """a value that Cobnut refuses is an obstacle, and the file starts without it"""
     server = fixture.source(flags=["--proto-max-bulk-len", "5gb", "--tls-protocols", "TLSv1"])

@@ -14,7 +14,8 @@ bool refuses_command(const Answer& answer) {
 }
 
 std::string command_of(const Words& request) {
-  const bool has_subcommand = request[0] == "MEMORY" || request[0] == "CLIENT";
+  const bool has_subcommand =
+      request[0] == "MEMORY" || request[0] == "CLIENT" || request[0] == "XINFO";
   return has_subcommand ? request[0] + " " + request[1] : request[0];
 }
 
