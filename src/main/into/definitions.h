@@ -1,8 +1,10 @@
 // Copies what FLUSHALL or FUNCTION FLUSH drops beside keys: libraries of functions, and the
-// definitions of search indexes. An index that exists is never replaced. Main thread.
+// definitions of search indexes. An index that exists is never replaced, but gets the aliases and
+// synonyms that it lacks. Main thread.
 #pragma once
 
 #include <set>
+#include <span>
 #include <string>
 
 #include "config/flags.h"
@@ -22,6 +24,9 @@ class DefinitionCopy {
  private:
   Status copy_library(const std::string& name, const std::string& code);
   Status copy_index(const std::vector<Answer>& commands);
+  Status complete_index(const std::string& name, std::span<const Words> additions);
+  Result<bool> lacks_alias(const std::string& index, const std::string& alias);
+  Status send(const std::string& index, std::span<const Words> commands);
 
   Target& target_;
   const RestoreFlags& flags_;

@@ -76,7 +76,7 @@ class RestoreInto {
   // The indexes come before the keys, since one with SKIPINITIALSCAN sees only later writes.
   Status copy_data(int64_t point_ms) {
     SourceServer source;
-    RETURN_IF_ERROR(source.start(dir_, line_.options.databases));
+    RETURN_IF_ERROR(source.start(dir_));
     tally_.has_begun.store(true);
     const bool wants_all = flags_.match.empty() && flags_.db.value_or(0) == 0;
     if (wants_all) RETURN_IF_ERROR(definitions_.copy(source));

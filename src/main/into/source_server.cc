@@ -11,6 +11,7 @@
 #include "base/descriptor.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/option_table.h"
 #include "main/child_server.h"
 
 namespace cobnut::into {
@@ -28,8 +29,9 @@ SourceServer::~SourceServer() {
 }
 
 // In import-mode no key expires, and an import source sees those that are due. So they can be
-// counted, or kept.
-Status SourceServer::start(const std::string& dir, int64_t databases) {
+// counted, or kept. The data do not say how many databases they need, so it has all it can.
+Status SourceServer::start(const std::string& dir) {
+  const auto databases = find_option("databases")->max;
   std::error_code ignored;
   const bool has_log = std::filesystem::exists(dir + "/log", ignored);
   log_ = dir + "/cobnut.log";

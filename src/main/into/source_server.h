@@ -22,7 +22,7 @@ class SourceServer {
   SourceServer& operator=(const SourceServer&) = delete;
 
   // `dir` holds the directory `log`, or else dump.rdb. The call returns when the data are loaded.
-  Status start(const std::string& dir, int64_t databases);
+  Status start(const std::string& dir);
 
   // These two fail if any reply is an error.
   Result<std::vector<Answer>> call_all(const std::vector<Words>& requests);

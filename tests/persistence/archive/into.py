@@ -6,6 +6,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import threading
 from collections.abc import Iterator, Mapping, Sequence
@@ -110,6 +111,35 @@ def test_into_undoes_flush(fixture: ArchiveFixture) -> None:
     assert_same(state_of(node), wanted, "--into")
     until("the alias finds the synonym", lambda: node.ask("FT.SEARCH", "novels", "fish", "NOCONTENT") == [1, b"book:1"])
     fixture.check_newest(node)
+
+
+def test_into_completes_index(fixture: ArchiveFixture) -> None:
+    """an index that the application has created again gets its alias and synonyms, but takes no alias from another"""
+    node, create = fixture.archiving(), "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT"
+    client = fixture.connect(node)
+    client.ok(create, "FT.ALIASADD novels books", "FT.ALIASADD latest books", "FT.SYNUPDATE books sea Whale fish",
+              "FT.SYNUPDATE books land cow ox")
+    node.ask("HSET", "book:1", "title", "whale")
+    point = flush_point(fixture, node)
+    client.ok(create, "FT.SYNUPDATE books sea whale", "FT.SYNUPDATE books land cow ox",
+              "FT.CREATE films PREFIX 1 film: SCHEMA title TEXT", "FT.ALIASADD latest films")
+    for flags, verb in ((["--dry-run"], "would get"), ([], "gets")):
+        printed = try_into(fixture, fixture.url, node, "--until", point, *flags).stderr
+        assert f"the index 'books' exists, and {verb} aliases=1 synonym-groups=1" in printed, printed
+        assert "the alias 'latest' of the index 'books' stays with 'films'" in printed, printed
+    until("the alias finds the synonym", lambda: node.ask("FT.SEARCH", "novels", "fish", "NOCONTENT") == [1, b"book:1"])
+    assert "exists, and" not in try_into(fixture, fixture.url, node, "--until", point).stderr
+
+
+def test_into_many_databases(fixture: ArchiveFixture) -> None:
+    """an archive and a dump may have keys in any database"""
+    node = fixture.archiving("--databases", 4096)
+    fixture.connect(node).ok("SET near 1", "SELECT 20", "SET far 1", "SELECT 4095", "SET last 1", "SAVE")
+    dump = shutil.copy(pathlib.Path(node.folder, "dump.rdb"), fixture.folder)
+    point = flush_point(fixture, node)
+    assert counts_of(try_into(fixture, dump, fixture.unlogged(), "--db", 0)) == {"keys": 1}
+    assert into(fixture, node, "--until", point) == {"keys": 3}
+    assert set(node.info("keyspace")) == {"db0", "db20", "db4095"}
 
 
 def test_into_chooses_keys(fixture: ArchiveFixture) -> None:
