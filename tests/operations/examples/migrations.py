@@ -5,7 +5,7 @@ import pathlib
 import re
 from collections.abc import Mapping
 
-from tests.harness import HOST, Fixture, Server, redisearch
+from tests.harness import HOST, Client, Fixture, Server, redisearch
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.requests import lines, run
 from tests.harness.sentinel import write_file
@@ -81,24 +81,33 @@ def start_members(group: Group, configuration: str, old: Server) -> list[Member]
     return members
 
 
-def test_migration_to_group(fixture: Fixture) -> None:
-    """a move from Redis to a group loses no write, and the index outlives the first master and a restart"""
+def without_lines(text: str, *options: str) -> str:
+    return "".join(line for line in text.splitlines(keepends=True) if not line.startswith(options))
+
+
+def migrate_to_group(fixture: Fixture, old_password: str) -> None:
     configuration, prepare, pause, promote, create = blocks_of(MIGRATE, "To a failover group")
     group = Group(fixture.binary, fixture.folder)
     group.servers, group.endings = fixture.servers, fixture.endings
-    operator, (old, indexer) = Operator(fixture), start_old(fixture, PASSWORD)
+    operator, (old, indexer) = Operator(fixture), start_old(fixture, old_password)
+    old.order("ACL", "SETUSER", "default", "-flushall")
+    printed = operator.follow(f"cobnut --check-redis redis://:{old_password}@{old.address} --print-config\n", old)
+    configuration += re.findall(r"user default .*\w", printed)[0] + f" >{PASSWORD}\n"
+    steps = prepare + pause + promote + create
+    if not old_password:
+        configuration = without_lines(configuration, "masterauth")
+        steps = re.sub(r"(?m)^(.*(?:-h |//)old\b.*)$", r"(unset REDISCLI_AUTH; \1)", steps)
     members = start_members(group, configuration, old)
     ports = [old.port]
     writer = Writer(fixture, lambda: ports[-1], PASSWORD)
     writer.check(old)
 
     hosts = {"old": old, **dict(zip("abc", members))}
-    operator.follow(on_hosts(prepare.replace("old:", f"{HOST}:") + pause + promote + create, hosts), old,
-                    {6379: indexer})
+    operator.follow(on_hosts(steps.replace("old:", f"{HOST}:"), hosts), old, {6379: indexer})
     old.await_exit()
     for member in members:
         path = pathlib.Path(member.file)
-        path.write_text("".join(path.read_text(encoding="ascii").splitlines(keepends=True)[:-2]), encoding="ascii")
+        path.write_text(without_lines(path.read_text(encoding="ascii"), "replicaof", "masterauth"), encoding="ascii")
     ports.append(members[1].master_port)
     writer.check(group.await_whole(), ports[-1])
     writer.ends.set()
@@ -107,3 +116,16 @@ def test_migration_to_group(fixture: Fixture) -> None:
     group.await_whole()
     assert [member.info("search")["search_number_of_indexes"] for member in members] == ["1"] * 3
     assert group.ask("FT.SEARCH", "nuts", "filbert", "LIMIT", 0, 0) == [NUTS]
+    fixture.connect(group.master()).expect("FLUSHALL", "NOPERM*")
+    with Client(group.master().port) as stranger:
+        stranger.expect("DBSIZE", "NOAUTH*")
+
+
+def test_migration_to_group(fixture: Fixture) -> None:
+    """a move from Redis to a group loses no write and no restriction, and the index outlives the first master"""
+    migrate_to_group(fixture, PASSWORD)
+
+
+def test_migration_to_group_without_password(fixture: Fixture) -> None:
+    """the same holds for a Redis that has no password"""
+    migrate_to_group(fixture, "")
