@@ -77,6 +77,7 @@ Status DefinitionCopy::copy_library(const std::string& name, const std::string& 
 // and synonyms.
 Status DefinitionCopy::copy_index(const std::vector<Answer>& commands) {
   std::vector<Words> all;
+  all.reserve(commands.size());
   for (const Answer& command : commands) all.push_back(words_of(command));
   const std::string& name = all.at(0).at(1);
   if (!seen_indexes_.insert(name).second) return Ok{};

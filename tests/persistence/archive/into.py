@@ -123,8 +123,8 @@ def test_into_completes_index(fixture: ArchiveFixture) -> None:
     point = flush_point(fixture, node)
     client.ok(create, "FT.SYNUPDATE books sea whale", "FT.SYNUPDATE books land cow ox",
               "FT.CREATE films PREFIX 1 film: SCHEMA title TEXT", "FT.ALIASADD latest films")
-    for flags, verb in ((["--dry-run"], "would get"), ([], "gets")):
-        printed = try_into(fixture, fixture.url, node, "--until", point, *flags).stderr
+    for flags, verb in (("--dry-run", "would get"), ("", "gets")):
+        printed = try_into(fixture, fixture.url, node, "--until", point, *flags.split()).stderr
         assert f"the index 'books' exists, and {verb} aliases=1 synonym-groups=1" in printed, printed
         assert "the alias 'latest' of the index 'books' stays with 'films'" in printed, printed
     until("the alias finds the synonym", lambda: node.ask("FT.SEARCH", "novels", "fish", "NOCONTENT") == [1, b"book:1"])
