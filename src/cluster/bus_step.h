@@ -281,7 +281,8 @@ struct Actions {
   std::optional<replication::MasterAnswer> master_answer;
   std::shared_ptr<const GroupView> group;  // nullptr if there is no new view
   std::map<NodeId, Fitness> fitness;       // It comes with `group`, for each member that is heard.
-  std::string refusal;        // If it is not empty, the process must end for this reason.
+  bool has_equal_replicas = false;  // So does this: the others have the same replica-priority.
+  std::string refusal;              // If it is not empty, the process must end for this reason.
   bool changes_view = false;  // The view has changed in more than times, offsets and counters.
 
   // -- 2. These are applied to the shards, before the disk or another node learns of them.

@@ -40,6 +40,8 @@ struct LinkedCopy {
   // Monotonic time when the replica last showed progress as a backup. It has kept more, or has said
   // that it receives or applies a large change.
   int64_t worked_ms;
+  // Replies do not wait for this replica while the others keep up (master/send_pace.h).
+  bool is_spare;
 };
 
 class BackupHooks {
@@ -66,7 +68,8 @@ class BackupHooks {
   virtual CopyReport report() = 0;
 
   // -- Called on a master
-  virtual void take_reports(std::span<const LinkedCopy> copies) = 0;
+  // Counts the acknowledgements, and renews `is_spare` of each copy.
+  virtual void take_reports(std::span<LinkedCopy> copies) = 0;
 };
 
 }  // namespace cobnut::replication

@@ -72,7 +72,10 @@ Status Replicator::start(const std::optional<ReplicationCheckpoint>& checkpoint)
   if (checkpoint && checkpoint->db < server_.shards[0]->keyspace.databases())
     go_on_from(*checkpoint);
   RETURN_IF_ERROR(applier_.start());
-  Result<Thread> started = start_thread("replication", [this] { loop_.run(); });
+  Result<Thread> started = start_thread("replication", [this] {
+    sender_.alarm().open(loop_);
+    loop_.run();
+  });
   RETURN_IF_ERROR(started);
   thread_ = std::move(*started);
   std::optional<MasterLink::Master> master;
@@ -109,6 +112,7 @@ void Replicator::end() {
 bool Replicator::before_poll() {
   sender_.publish_counts();
   if (ends_ && applier_.is_idle() && sender_.has_ended()) {
+    sender_.alarm().close();
     loop_.stop();
     return false;
   }

@@ -82,6 +82,7 @@ void Replicator::report_copies(uint64_t gate) {
 void Replicator::pass_reports() {
   sender_.tell(copies_);
   backup_hooks_->take_reports(copies_);
+  sender_.set_spares(copies_);
 }
 
 // This needs no update: a copy can only acknowledge an offset that an earlier update has reported.

@@ -1,6 +1,7 @@
 #include "cluster/failover/failover.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "cluster/backups/own_replica_set.h"
@@ -220,10 +221,14 @@ void Failover::conclude(BusContext& bus, const NodeIds& unheard) {
   tell_operator(bus, view.waits_for);
   bus.actions->group = std::make_shared<const GroupView>(std::move(view));
   bus.actions->fitness[bus.myself().id] = own_fitness(bus);
+  std::set<uint32_t> priorities;
   for (const auto& node : bus.members.others()) {
-    if (const BackupMessage* const status = fresh_status(bus, node->id))
-      bus.actions->fitness[node->id] = status->fitness;
+    const BackupMessage* const status = fresh_status(bus, node->id);
+    if (status == nullptr) continue;
+    bus.actions->fitness[node->id] = status->fitness;
+    priorities.insert(status->priority);
   }
+  bus.actions->has_equal_replicas = priorities.size() == 1;
 }
 
 PeerReport Failover::own_report(const BusContext& bus) const {

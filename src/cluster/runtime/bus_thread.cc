@@ -357,6 +357,7 @@ void BusThread::perform_at_once(const Actions& actions) {
     group_.publish(actions.group);
     sockets_.follow_names(*actions.group);
     copy_.set_fitness(actions.fitness, monotonic_clock_ms());
+    copy_.set_equal_replicas(actions.has_equal_replicas);
   }
   if (actions.backups) server_.backups.set_stats(*actions.backups);
   if (actions.readiness) server_.cluster.readiness.store(*actions.readiness);

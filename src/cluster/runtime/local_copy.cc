@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "cluster/runtime/spares.h"
 #include "replication/replicator.h"
 
 namespace cobnut::cluster {
@@ -185,6 +186,11 @@ void LocalCopy::set_fitness(const std::map<NodeId, Fitness>& members, int64_t no
   }
 }
 
+void LocalCopy::set_equal_replicas(bool are_equal) {
+  const MutexLock lock(mutex_);
+  has_equal_replicas_ = are_equal;
+}
+
 void LocalCopy::close_gate() {
   const MutexLock lock(mutex_);
   first_gate_ = UINT64_MAX;
@@ -311,7 +317,7 @@ void LocalCopy::note_peer(const replication::LinkedCopy& copy, StreamPosition en
   if (counts) term_->acks.take(id, static_cast<StreamPosition>(has));
 }
 
-void LocalCopy::take_reports(std::span<const replication::LinkedCopy> copies) {
+void LocalCopy::take_reports(std::span<replication::LinkedCopy> copies) {
   const int64_t now_ms = monotonic_clock_ms();
   const StreamPosition end = replicator_.position();
   MutexLock lock(mutex_);
@@ -323,9 +329,18 @@ void LocalCopy::take_reports(std::span<const replication::LinkedCopy> copies) {
   });
   for (auto& [id, peer] : peers_)
     if (!peer.is_linked) peer.behind_bytes = end - std::min(end, term->acks.of(id));
+  const CopyList no_copies;
+  choose_spares(copies, may_have_spares() ? term_->roster->lists[0] : no_copies);
   if (term == nullptr || !answer(end, now_ms)) return;
   lock.unlock();
   tell_loops();
+}
+
+// An election prefers the newest data to replica-priority, so replicas with different priorities
+// are never spares. With appendfsync always, replies wait for whichever disk is quicker.
+bool LocalCopy::may_have_spares() const {
+  return has_equal_replicas_ && term_ && term_->roster->lists.size() == 1 &&
+         server_.backups.gates_replies.load() && !server_.aof.gates_replies.load();
 }
 
 // Advances the position up to which replies may be sent, and decides what happens to the replies

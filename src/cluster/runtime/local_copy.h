@@ -52,6 +52,7 @@ class LocalCopy final : public replication::BackupHooks {
   void set_id(const std::string& id);
   void set_gate(const Gate& gate);
   void set_fitness(const std::map<NodeId, Fitness>& members, int64_t now_ms);  // in a group
+  void set_equal_replicas(bool are_equal);                                     // in a group
   void close_gate();  // closes it permanently, because the server stops
   CopyInfo info(int64_t now_ms);
   bool has_new_tokens();  // returns true once each time that write_tokens() is due
@@ -66,7 +67,7 @@ class LocalCopy final : public replication::BackupHooks {
   void begin_stream() override;
   void applied(int64_t offset) override;
   replication::CopyReport report() override;
-  void take_reports(std::span<const replication::LinkedCopy> copies) override;
+  void take_reports(std::span<replication::LinkedCopy> copies) override;
 
  private:
   // Measures how long a reader has lacked a part of the stream. It samples the end of the stream,
@@ -116,6 +117,7 @@ class LocalCopy final : public replication::BackupHooks {
   bool read_records() NEEDS(mutex_);
   void note_peer(const replication::LinkedCopy& copy, StreamPosition end, int64_t now_ms)
       NEEDS(mutex_);
+  bool may_have_spares() const NEEDS(mutex_);
   bool answer(StreamPosition end, int64_t now_ms) NEEDS(mutex_);
   int64_t patience_ms(StreamPosition answered, int64_t now_ms) const NEEDS(mutex_);
   bool is_only_slow(const NodeId& id, int64_t heard_ms, int64_t now_ms) const NEEDS(mutex_);
@@ -142,6 +144,7 @@ class LocalCopy final : public replication::BackupHooks {
   bool fails_on_indeterminate_ GUARDED_BY(mutex_) = true;
   int64_t node_timeout_ms_ GUARDED_BY(mutex_) = 0;
   std::map<NodeId, Health> health_ GUARDED_BY(mutex_);  // It has the members that are heard.
+  bool has_equal_replicas_ GUARDED_BY(mutex_) = false;  // as in Actions
 
   // These cache the records that are stored with the data (server_state/replica_set_records.h).
   uint64_t records_read_ GUARDED_BY(mutex_) = UINT64_MAX;

@@ -19,6 +19,7 @@ namespace cobnut::replication {
 namespace {
 
 constexpr size_t kMarksMax = 4096;
+constexpr int kSpareSendsMax = 16;
 // What a borrower takes on. Each replica costs it a system call of about 10 us.
 constexpr size_t kLightReplicasMax = 3;
 // Commands are at most so many times as long as their records. They must fit into the last block of
@@ -106,9 +107,10 @@ void ChangeSender::read_changes() {
   const std::vector<aof::Chunk> chunks = reader_.take();
   close_killed();  // they get no change that was made after CLIENT KILL
   convert_all(chunks);
-  request_acks(before);
-  const bool owes_send = std::exchange(owes_send_, false);
-  if (show_durable() || backlog_.end() != before || owes_send) replicas_.send();
+  if (request_acks(before)) replicas_.set_spares({});
+  const bool owes_send = std::exchange(owes_send_, false) || replicas_.is_any_gathering();
+  if (show_durable() || backlog_.end() != before || owes_send)
+    replicas_.send_due(monotonic_clock_us());
   if (!chunks.empty()) {
     const int64_t now_us = monotonic_clock_us();
     traffic_.note_send(position_ - position_before, now_us, now_us);  // no loop has lost time
@@ -132,16 +134,17 @@ bool ChangeSender::try_read_changes() {
   const uint64_t before = backlog_.end(), position_before = position_;
   const int64_t began_us = monotonic_clock_us();
   convert_all(reader_.take());
-  request_acks(before);
+  if (request_acks(before)) replicas_.set_spares({});
   show_durable();
   const auto is_killed = [](const auto& entry) { return entry.second->is_killed(); };
-  owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send();
+  owes_send_ = std::ranges::any_of(listed_, is_killed) || !replicas_.try_send(began_us);
   traffic_.note_send(position_ - position_before, began_us, monotonic_clock_us());
   return acks_.note_send() && !owes_send_;
 }
 
 void ChangeSender::convert_all(const std::vector<aof::Chunk>& chunks) {
   if (is_on_.load()) position_ = std::max(position_, began_at_.load());
+  if (!chunks.empty()) note_overlap();
   for (const aof::Chunk& chunk : chunks) convert(chunk);
   begin_sync_if_due(position_);
   if (chunks.empty()) return;
@@ -150,9 +153,22 @@ void ChangeSender::convert_all(const std::vector<aof::Chunk>& chunks) {
   note_mark();
 }
 
-void ChangeSender::request_acks(uint64_t offset_before) {
-  if (ack_requests_.take(position_, backlog_.end() != offset_before) && counts_)
-    converter_.add_of_link({"REPLCONF", "GETACK", "*"});
+// A single client waits less if both replicas race for its write. So there are spares only while
+// writes overlap: a send begins before the last one is acknowledged.
+void ChangeSender::note_overlap() {
+  const bool overlaps = parts_.server.backups.answered.load() < position_;
+  spare_sends_ = overlaps ? kSpareSendsMax : std::max(spare_sends_ - 1, 0);
+}
+
+void ChangeSender::set_spares(std::span<const LinkedCopy> copies) {
+  replicas_.set_spares(spare_sends_ > 0 ? copies : copies.first(0));
+}
+
+// Returns true if it has added a request. A client may then wait for any replica.
+bool ChangeSender::request_acks(uint64_t offset_before) {
+  if (!ack_requests_.take(position_, backlog_.end() != offset_before) || !counts_) return false;
+  converter_.add_of_link({"REPLCONF", "GETACK", "*"});
+  return true;
 }
 
 // If there are too many marks, every other one goes. So the old ones are still there for a replica
@@ -281,6 +297,7 @@ void ChangeSender::lead(bool counted) {
 }
 
 void ChangeSender::follow() {
+  replicas_.set_spares({});
   read_changes();
   converts_ = false;
   show_durable();  // a replica holds nothing back
@@ -437,7 +454,8 @@ void ChangeSender::tell(std::vector<LinkedCopy>& copies) const {
                       .kept = report.kept < 0 ? -1 : position_of(has),
                       .behind_bytes = backlog_.end() - std::min(has, backlog_.end()),
                       .heard_ms = link->heard_ms(),
-                      .worked_ms = link->worked_ms()});
+                      .worked_ms = link->worked_ms(),
+                      .is_spare = link->pace().is_spare()});
   }
 }
 

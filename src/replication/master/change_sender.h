@@ -124,6 +124,8 @@ class ChangeSender final : private Replicas::Host {
   // Fills `copies` with the progress of the replicas in the cluster. The entries stay valid until
   // the event loop polls again.
   void tell(std::vector<LinkedCopy>& copies) const;
+  void set_spares(std::span<const LinkedCopy> copies);
+  AlarmClock& alarm() { return replicas_.alarm(); }
   void publish_counts();  // updates the counters of INFO stats
 
  private:
@@ -156,7 +158,8 @@ class ChangeSender final : private Replicas::Host {
   void drop_begun();
   void convert_all(const std::vector<aof::Chunk>& chunks);
   void convert(aof::Chunk chunk);
-  void request_acks(uint64_t offset_before);
+  bool request_acks(uint64_t offset_before);
+  void note_overlap();
   void note_mark();
   bool show_durable();
   int64_t position_of(uint64_t offset) const;
@@ -182,6 +185,7 @@ class ChangeSender final : private Replicas::Host {
   AckRequests ack_requests_;
   bool owes_send_ = false;  // whether try_read_changes() has left unsent bytes in the backlog
   TrafficMeter traffic_;
+  int spare_sends_ = 0;  // There may be spares for so many more sends.
   int64_t pinged_ms_ = 0;
   int64_t used_ms_ = 0;  // last time at which a replica was connected
 

@@ -144,7 +144,12 @@ bool ReplicaLink::write_some() {
 // A TLS session changes before on_event() is called, so another thread cannot use it.
 bool ReplicaLink::is_caught_up() const {
   return state_ == State::kOnline && !stream_.closing() && !stream_.awaits_writable() &&
-         !stream_.has_tls() && !translator_ && text_at_ == text_.size() && reader_->behind() == 0;
+         !stream_.has_tls() && !translator_ && text_at_ == text_.size() &&
+         (reader_->behind() == 0 || pace_.is_gathering());
+}
+
+SendPace::Step ReplicaLink::next_step(int64_t now_us) {
+  return pace_.next(state_ == State::kOnline && reader_ ? reader_->behind() : 0, now_us);
 }
 
 bool ReplicaLink::try_send() {

@@ -26,6 +26,7 @@
 #include "replication/backup_hooks.h"
 #include "replication/master/backlog.h"
 #include "replication/master/replica_peer.h"
+#include "replication/master/send_pace.h"
 #include "replication/master/translator.h"
 #include "resp/parser.h"
 
@@ -69,8 +70,11 @@ class ReplicaLink final : private Stream::Owner {
 
   // Writes as much as the socket accepts. Call it after the backlog or the snapshot has grown.
   void send();
-  // Returns whether the whole backlog was sent, and further bytes can be written directly to the
-  // socket, without TLS or translation.
+  // Returns whether send() or try_send() is due, or the waiting bytes are gathered instead.
+  SendPace::Step next_step(int64_t now_us);
+  SendPace& pace() { return pace_; }
+  // Returns whether the whole backlog was sent or is gathered, and further bytes can be written
+  // directly to the socket, without TLS or translation.
   bool is_caught_up() const;
   // Like send(), but does not touch the event loop, so another thread may call it. Returns false if
   // send() must finish the work.
@@ -153,6 +157,7 @@ class ReplicaLink final : private Stream::Owner {
   std::optional<uint64_t> acknowledged_;
   uint64_t on_disk_ = 0;
   CopyReport report_;
+  SendPace pace_;
   uint64_t wrote_ = 0;                   // total bytes written to the socket
   int64_t heard_ms_ = 0, wrote_ms_ = 0;  // monotonic times of the last read and the last write
   int64_t worked_ms_ = 0;

@@ -130,8 +130,40 @@ bool Replicas::are_caught_up() const {
   return std::ranges::all_of(links_, [](const auto& link) { return link->is_caught_up(); });
 }
 
-bool Replicas::try_send() {
-  return std::ranges::all_of(links_, [](const auto& link) { return link->try_send(); });
+bool Replicas::is_due(ReplicaLink& link, int64_t now_us) {
+  const SendPace::Step step = link.next_step(now_us);
+  if (step == SendPace::Step::kBeginGathering) alarm_.set(SendPace::kAlarmUs);
+  return step == SendPace::Step::kSend;
+}
+
+// The spares come last, since replies wait for the others.
+void Replicas::send_due(int64_t now_us) {
+  for (const bool is_spare : {false, true}) {
+    for (const auto& link : links_) {
+      if (link->pace().is_spare() == is_spare && is_due(*link, now_us)) link->send();
+    }
+  }
+}
+
+bool Replicas::try_send(int64_t now_us) {
+  for (const bool is_spare : {false, true}) {
+    for (const auto& link : links_) {
+      if (link->pace().is_spare() == is_spare && is_due(*link, now_us) && !link->try_send())
+        return false;
+    }
+  }
+  return true;
+}
+
+bool Replicas::is_any_gathering() const {
+  return std::ranges::any_of(links_, [](const auto& link) { return link->pace().is_gathering(); });
+}
+
+void Replicas::set_spares(std::span<const LinkedCopy> copies) {
+  for (const auto& link : links_) {
+    const auto copy = std::ranges::find(copies, &link->report(), &LinkedCopy::report);
+    link->pace().set_spare(alarm_.is_open() && copy != copies.end() && copy->is_spare);
+  }
 }
 
 void Replicas::tick(int64_t timeout_ms, uint64_t free_disk_least) {

@@ -10,11 +10,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
+#include "io/alarm_clock.h"
 #include "io/loop.h"
 #include "persist/snapshot/sync_snapshot.h"
 #include "replication/master/backlog.h"
@@ -91,10 +93,15 @@ class Replicas final : private ReplicaLink::Owner {
   void begin_sync(std::shared_ptr<SyncSnapshot> snapshot);
 
   void send();  // Writes to all replicas. Call it after the backlog or a snapshot has grown.
+  void send_due(int64_t now_us);  // the same, but spares may gather the bytes (send_pace.h)
+  bool is_any_gathering() const;
   // These two call ReplicaLink::is_caught_up() and ReplicaLink::try_send(), and return whether the
   // result is true for every replica.
   bool are_caught_up() const;
-  bool try_send();
+  bool try_send(int64_t now_us);  // Spares may gather the bytes.
+  // Sets the spares among `copies`, which have the reports of this object's links.
+  void set_spares(std::span<const LinkedCopy> copies);
+  AlarmClock& alarm() { return alarm_; }  // There are no spares unless it is open.
   // Enforces repl-timeout, and disconnects a slow replica if its backlog leaves fewer than
   // `free_disk_least` bytes of disk free. Call it ten times a second.
   void tick(int64_t timeout_ms, uint64_t free_disk_least = 0);
@@ -124,6 +131,7 @@ class Replicas final : private ReplicaLink::Owner {
   static Form form_of(const ReplicaPeer& peer);
   bool go_on(ReplicaLink& link, const std::string& id, uint64_t offset);
   void choose_dialect(ReplicaLink& link, bool by_sync);
+  bool is_due(ReplicaLink& link, int64_t now_us);
   void drop_useless_sync();
   void give_snapshots();
   void on_event() override { host_.on_event(); }
@@ -143,6 +151,7 @@ class Replicas final : private ReplicaLink::Owner {
   std::optional<Sync> sync_;
   int64_t second_ms_ = 0;  // time at which the links were last checked for timeouts
   Counts counts_;
+  AlarmClock alarm_;
 };
 
 }  // namespace cobnut::replication

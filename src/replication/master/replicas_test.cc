@@ -175,7 +175,7 @@ TEST_CASE("replicas: try_send() leaves to send() what the socket does not take")
   const auto try_send = [&](const std::string& text) {
     return master.holds([&] {
       master.backlog.append(text);
-      return master.replicas.try_send();
+      return master.replicas.try_send(0);
     });
   };
   const auto is_caught_up = [&] { return master.replicas.are_caught_up(); };
