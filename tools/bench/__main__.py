@@ -40,7 +40,7 @@ from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
                    peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
-from .rows import archive, huge_keys, latency, mirror
+from .rows import archive, group_cost, huge_keys, latency, mirror
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -94,7 +94,7 @@ def row_names() -> list[str]:
             log_replies.ROW_NAMES +
             log_rows.ROW_NAMES + log_disk.ROW_NAMES + [log_rename.NAME, snapshot.NAME] + replicas.ROW_NAMES +
             cluster.ROW_NAMES + backups.ROW_NAMES + failover.ROW_NAMES + [failover_instructions.NAME] +
-            tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
+            group_cost.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
             mirror.ROW_NAMES + suggestions.ROW_NAMES + huge_keys.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
@@ -289,6 +289,8 @@ class Bench:
         if self.ours.is_cobnut:
             failover.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds,
                          self.amount)
+            group_cost.run(self.wanted, self.options.steady_writes, self.ours, self.peer, self.options.rounds,
+                           self.amount)
             failover_instructions.run(self.wanted, self.ours, self.amount)
         if any(map(self.wanted, tls.ROW_NAMES)):
             tls.run(self.wanted, self.ours, self.third_kind() or self.peer, self.options.rounds, self.keys,
