@@ -17,7 +17,7 @@ from tests.harness.requests import script
 def test_mirror_manual(fixture: FollowFixture) -> None:
     """the shop of docs/databases/mirror.md finds its rows, also after a brand is renamed and an offer has ended"""
     page = manual.read("docs/databases/mirror.md")
-    schema, toml, commands = manual.blocks(page)
+    schema, toml, commands = manual.blocks(page)[:3]
     postgres = fixture.endings.enter_context(Postgres())
     postgres.sql("CREATE DATABASE app; CREATE ROLE cobnut LOGIN PASSWORD 'secret'")
     postgres.sql(schema, "app")
