@@ -141,19 +141,24 @@ def await_refusal(node: StoreNode, cause: str) -> None:
     assert is_error(node.ask("MAP.SYNC", MAP), "STORE")
 
 
+def mirror_after_switchover(fixture: StoreFixture, database: RemoteTable) -> tuple[Pair, StoreNode]:
+    """The node has mirrored the first server, and has then followed the primary to the second."""
+    pair = Pair(fixture, database)
+    pair.publish()
+    node, _ = fixture.serve_maps(map_of(pair.texts, f"{MIRRORS} max-stale 3s store-absent-ttl 0"))
+    await_rows(node, b"100")
+    pair.switch_to(pair.second)
+    await_rows(node, b"200")
+    return pair, node
+
+
 @long
 @with_each("postgres", "mysql")
 def test_no_way_back(fixture: StoreFixture, database: RemoteTable) -> None:
     """while the primary is down, neither a running mirror nor a new one takes the old rows of a read-only host"""
-    pair = Pair(fixture, database)
-    pair.publish()
-    maps = map_of(pair.texts, f"{MIRRORS} max-stale 3s store-absent-ttl 0")
-    running, _ = fixture.serve_maps(maps)
-    await_rows(running, b"100")
-    pair.switch_to(pair.second)
-    await_rows(running, b"200")
+    pair, running = mirror_after_switchover(fixture, database)
     pair.second.server.kill()
-    nodes = [running, fixture.serve_maps(maps)[0]]
+    nodes = [running, fixture.serve_maps(running.maps)[0]]
     for node in nodes:
         await_refusal(node, "host 2 of the address does not answer")
         assert node.ask("GET", "m:1") != b"100"
@@ -166,17 +171,12 @@ def test_no_way_back(fixture: StoreFixture, database: RemoteTable) -> None:
 @with_each("postgres", "mysql")
 def test_all_read_only(fixture: StoreFixture, database: RemoteTable) -> None:
     """if all hosts are read-only, a mirror stays with the last primary, but only while all of them answer"""
-    pair = Pair(fixture, database)
-    pair.publish()
-    maps = map_of(pair.texts, f"{MIRRORS} max-stale 3s store-absent-ttl 0")
-    node, _ = fixture.serve_maps(maps)
-    pair.switch_to(pair.second)
-    await_rows(node, b"200")
+    pair, node = mirror_after_switchover(fixture, database)
     pair.set_read_only(pair.second, True)
     pair.second.sql("UPDATE texts SET body = '300'" if pair.is_mysql else
                     "BEGIN READ WRITE; UPDATE texts SET body = '300'; COMMIT")
     await_rows(node, b"300")
-    late, _ = fixture.serve_maps(maps)
+    late, _ = fixture.serve_maps(node.maps)
     if pair.is_mysql:
         await_refusal(late, "none is known to have been the last primary")
     else:
