@@ -82,7 +82,7 @@ void cmd_json_arrpop(JsonCall& call) {
   const JsonFormat format = at == 4 ? call.format(args[3], "strings") : JsonFormat::kText;
   if (args.size() > at + 2) return call.refuse_arity();
   const int64_t index = args.size() > at + 1 ? parse_int(args[at + 1]).value_or(-1) : -1;
-  JsonWrite write(call, args.key(), call.path(at));
+  JsonWrite write(call, at);
   if (write.path.is_legacy && format != JsonFormat::kText)
     return call.refuse("ERR FORMAT EXPAND needs a path with $");
   JsonResults results(call);

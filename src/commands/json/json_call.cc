@@ -15,13 +15,15 @@ namespace {
 
 // In Redis 8.10, `$.o~` selects the member names of the object `$.o`. Here it is the member "o~".
 bool asks_for_names(const json::Path& path, Bytes text, json::Node root, json::Work& work) {
-  if (path.is_legacy || !text.ends_with('~') || work.failed()) return false;
+  if (path.is_legacy || !text.ends_with('~') || !root || work.failed()) return false;
   text.remove_suffix(1);
   if (text.ends_with('.')) return false;  // The whole name is "~".
-  bool has_object = false;
+  bool has_member = false, has_object = false;
   const auto note = [&](const json::Location& match) {
     has_object |= match.value.is(json::Kind::kObject);
   };
+  work.refunded([&] { has_member = !json::select_values(path, root, work).empty(); });
+  if (has_member) return false;
   work.refunded([&] {
     json::each_match(json::parse_path(text, work, path.dialect), root, work, json::Keep::kAll,
                      note);
@@ -93,12 +95,15 @@ json::Node JsonCall::root_of(const Entry* entry) {
 
 json::Nodes JsonCall::read_matches(const json::Path& path, Bytes text, json::Node root) {
   json::Nodes matches = json::select_values(path, root, *this);
-  if (matches.empty() && asks_for_names(path, text, root, *this)) {
-    refuse(
-        "ERR the operator '~' is not supported: use JSON.OBJKEYS for the names of members, or "
-        "['name~'] for a member whose name ends in '~'");
-  }
+  if (matches.empty()) refuse_names_operator(path, text, root);
   return matches;
+}
+
+void JsonCall::refuse_names_operator(const json::Path& path, Bytes text, json::Node root) {
+  if (cx.client.replays || !asks_for_names(path, text, root, *this)) return;
+  refuse(
+      "ERR the operator '~' is not supported: use JSON.OBJKEYS for the names of members, or "
+      "['name~'] for a member whose name ends in '~'");
 }
 
 json::Naming JsonCall::naming(const Key& key) const {

@@ -72,9 +72,10 @@ class JsonCall : public json::Work {
 
   // The document of an entry, which adds to the budget. Nothing: it is absent, or of another type.
   json::Node root_of(const Entry* entry);
-  // The matches of a read, whose path has this text. It refuses a final `~` that can only mean
-  // "the names of the members".
+  // The matches of a read, whose path has this text. It calls refuse_names_operator().
   json::Nodes read_matches(const json::Path& path, Bytes text, json::Node root);
+  // Refuses a path without matches whose final `~` can only mean "the names of the members".
+  void refuse_names_operator(const json::Path& path, Bytes text, json::Node root);
   json::Naming naming(const Key& key) const;
   uint32_t depth_max() const {
     return cx.client.replays ? json::kForeignDepthMax : json::kDepthMax;

@@ -117,7 +117,7 @@ void cmd_json_toggle(JsonCall& call) {
 void cmd_json_strappend(JsonCall& call) {
   const size_t argc = call.args.size();
   if (argc > 4) return call.refuse_arity();
-  JsonWrite write(call, call.args.key(), call.path(argc == 4 ? 2 : argc));
+  JsonWrite write(call, argc == 4 ? 2 : argc);
   const Node suffix = call.value(argc - 1).first();
   JsonResults results(call);
   write.each_match([&](const json::Location& match) {

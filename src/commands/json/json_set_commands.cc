@@ -68,8 +68,10 @@ void set_and_reply(JsonCall& call, JsonWrite& write, const Assignment& wanted, E
     if (write.put(wanted.value.packed, event)) reply.ok();
     return;
   }
-  if (const Bytes error = assign(call, write.change, write.root, wanted); !error.empty())
+  if (const Bytes error = assign(call, write.change, write.root, wanted); !error.empty()) {
+    call.refuse_names_operator(wanted.path, call.args[2], write.root);
     return call.refuse(error);
+  }
   if (write.commit(event)) write.change.edit_count() == 0 ? reply.null() : reply.ok();
 }
 
@@ -107,7 +109,7 @@ void cmd_json_set(JsonCall& call) {
     }
   }
   wanted.value = call.values(args.argv().subspan(3, 1), args.key(), width);
-  JsonWrite write(call, args.key(), wanted.path);
+  JsonWrite write(call, args.key(), wanted.path, args[2]);
   write.has_plain_args = args.size() <= 5;
   set_and_reply(call, write, wanted, Event::kJsonSet);
 }
@@ -168,13 +170,15 @@ bool may_assign_together(JsonCall& call, const Key& key, Node root, const Assign
   return may_store_document(call, key, bytes);
 }
 
-bool may_assign(JsonCall& call, const Key& key, Node root, const Assignment& wanted) {
+bool may_assign(JsonCall& call, const Key& key, Node root, const Assignment& wanted,
+                Bytes path_text) {
   if (wanted.path.is_root()) return may_store_document(call, key, wanted.value.packed.size());
   json::Change change(root, {}, call);
   Bytes error = kOnlyAtRoot;
   const auto try_it = [&] { error = assign(call, change, root, wanted); };
   // A singular path walks one run for each segment, so the size of the request bounds its cost.
   if (root) wanted.path.is_singular ? call.refunded(try_it) : try_it();
+  if (change.edits().empty()) call.refuse_names_operator(wanted.path, path_text, root);
   if (!error.empty()) call.refuse(error);
   return may_apply(call, key, change);
 }
@@ -189,7 +193,7 @@ bool may_assign_all(JsonCall& call, std::span<const Assignment> all) {
     const Entry* const entry = call.cx.keys.peek(key).entry;
     const bool is_counted = entry != nullptr && of_key.front() != &all[i];  // in the budget
     const Node root = is_counted ? json::root_of(*entry) : call.root_of(entry);
-    if (!may_assign(call, key, root, all[i])) return false;
+    if (!may_assign(call, key, root, all[i], call.args[3 * i + 2])) return false;
     const bool is_last_of_several = of_key.size() > 1 && of_key.back() == &all[i];
     if (root && is_last_of_several && !may_assign_together(call, key, root, of_key)) return false;
   }

@@ -125,7 +125,10 @@ void JsonWrite::each_match(json::MatchVisitor visit, json::Keep keep) {
 // whose root a JSON.DEL empties, so that outcome is recorded whole.
 bool JsonWrite::commit(Event event) {
   if (!may_apply(call_, key_, change)) return false;
-  if (change.edits().empty()) return true;
+  if (change.edits().empty()) {
+    call_.refuse_names_operator(path, path_text_, root);
+    return !call_.failed();
+  }
   if (!wants_records()) return apply(event);
   if (change.empties_root()) {
     if (!apply(event)) return false;

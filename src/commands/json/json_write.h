@@ -16,14 +16,17 @@ namespace cobnut {
 
 class JsonWrite {
  public:
-  JsonWrite(JsonCall& call, const Key& key, const json::Path& its_path)
+  // With `path_text`, a commit() without edits calls JsonCall::refuse_names_operator().
+  JsonWrite(JsonCall& call, const Key& key, const json::Path& its_path, Bytes path_text = {})
       : call_(call),
         key_(key),
+        path_text_(path_text),
         found_(call.cx.keys.edit(key)),
         path(its_path),
         root(call.root_of(found_.entry)),
         change(root, call.naming(key), call) {}
-  explicit JsonWrite(JsonCall& call) : JsonWrite(call, call.args.key(), call.path(2)) {}
+  explicit JsonWrite(JsonCall& call, size_t path_index = 2)
+      : JsonWrite(call, call.args.key(), call.path(path_index), call.path_text(path_index)) {}
 
   // It ends when the call fails, which it does for an absent key.
   void each_match(json::MatchVisitor visit, json::Keep keep = json::Keep::kDistinct);
@@ -42,6 +45,7 @@ class JsonWrite {
 
   JsonCall& call_;
   const Key key_;
+  const Bytes path_text_;
   const Found found_;
 
  public:

@@ -47,4 +47,26 @@ def test_names_operator(fixture: Fixture) -> None:
         server.order("JSON.SET", "j", "$.o~", "1")
         assert server.ask("JSON.NUMINCRBY", "j", "$.o~", 1) == b"[2]"
         assert [server.ask("JSON.GET", "j", path) for path in ("$.o~", "$..o~", ".o~")] == [b"[2]", b"[2]", b"2"]
-        assert [server.ask("JSON.DEL", "j", "$.o~") for _ in range(2)] == [1, 0]
+        assert server.ask("JSON.DEL", "j", "$.o~") == 1
+
+
+def test_names_operator_in_writes(fixture: Fixture) -> None:
+    """each write refuses a final ~ after an object, unless it finds or adds a member of that name"""
+    document = b'{"n":1,"o":{"x":1},"a":[{"p":{}}]}'
+    writes = ["DEL", "FORGET", "CLEAR", "TOGGLE", "ARRPOP", "ARRAPPEND 1", "ARRINSERT 0 1", "ARRTRIM 0 1",
+              "NUMINCRBY 1", "NUMMULTBY 2", 'STRAPPEND "x"', "SET 1 XX"]
+    requests = [(write, path) for write in writes for path in ("$.o~", "$..p~", "$.a[*].p~")]
+    with fixture.running() as server:
+        server.order("JSON.SET", "j", "$", document)
+        for write, path in [*requests, ("SET 1", "$..p~"), ("MSET 1", "$..p~"), ("MERGE 1", "$..p~")]:
+            command, *rest = write.split()
+            reply = server.ask(f"JSON.{command}", "j", path, *rest)
+            assert is_error(reply) and "JSON.OBJKEYS" in str(reply), (write, path, reply)
+        assert server.ask("JSON.GET", "j") == document
+        for key, path in (("j", "$['o~']"), ("j", "$.n~"), ("j", "$.none~"), ("j", ".o~"), ("none", "$.o~")):
+            assert server.ask("JSON.DEL", key, path) == 0, path
+        for command in ("SET", "MSET", "MERGE"):
+            server.order(f"JSON.{command}", "j", "$.o~", "0")
+            assert server.ask("JSON.SET", "j", "$.o~", "1", "NX") is None
+            assert server.ask("JSON.TOGGLE", "j", "$.o~") == [None]
+            assert [server.ask(name, "j", "$.o~") for name in ("JSON.CLEAR", "JSON.DEL")] == [0, 1]
