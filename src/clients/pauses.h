@@ -27,6 +27,7 @@ enum class PauseReason : uint8_t {
   kTargetBehind,       // clients write to migrating slots faster than the target stores
   kClosedSlots,        // MIGRATE or a slot migration has closed slots
   kLeaseLapsed,        // the lease of this master has run out (I24)
+  kFormerStores,       // a master has yet to drop the keys of a store that was replaced
   kSubscribersBehind,  // never in the word: Channels::is_full() tells it
   // -- most requests are refused
   kSlowScript,     // slow_scripts.h sets it
@@ -70,9 +71,10 @@ class Pauses {
     return pauses;
   }
   bool has(PauseReason reason) const { return now().has(reason); }
+  // kFormerStores refuses them only while the cluster is down.
   bool refuse_requests() const {
-    return now().has_any_of(
-        {PauseReason::kSlowScript, PauseReason::kReplacingKeys, PauseReason::kStaleData});
+    return now().has_any_of({PauseReason::kFormerStores, PauseReason::kSlowScript,
+                             PauseReason::kReplacingKeys, PauseReason::kStaleData});
   }
 
   void begin(PauseReason reason) { word_.fetch_or(PauseSet::bit_of(reason)); }

@@ -20,7 +20,8 @@ bool shares_maps(const Server& server) {
 }  // namespace
 
 void adopt_stores_at_start(Server& server) {
-  if (server.cluster.has_bus() || has_current_store_record(server)) return;
+  if (has_current_store_record(server)) return;
+  if (server.cluster.has_bus()) return begin_former_stores_pause(server);
   post_with_all_shards(server, [&server](Effects* effects) {
     if (!server.replication.is_replica.load()) adopt_current_stores(server, effects);
   }).wait();
@@ -52,6 +53,8 @@ bool MapDigestCheck::adopt_stores() {
 
 void MapDigestCheck::tick() {
   if (!adopt_stores()) return;
+  if (server_.pauses.has(PauseReason::kFormerStores))
+    try_with_shard(server_, 0, [this] { review_former_stores_pause(server_); });
   const std::string digest = server_.maps.digest();
   const ReplicationState& replication = server_.replication;
   if (digest == server_.replica_set_records.get(Maps::kDigestRecord)) {

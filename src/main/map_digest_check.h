@@ -23,7 +23,8 @@ class MapDigestCheck {
 };
 
 // A master without a bus needs nobody's consent, so it drops the keys of former stores before it
-// serves. Other servers do that in MapDigestCheck::tick(), as soon as they lead.
+// serves. Other servers do that in MapDigestCheck::tick(), as soon as they lead, and their
+// clients wait until then.
 void adopt_stores_at_start(Server& server);
 
 // Other maps may drop the rows of a mirror, so its logged age must not outlive a change of the maps

@@ -41,6 +41,7 @@
 #include "config/log_options.h"
 #include "config/secret_file.h"
 #include "executor/locks/shard_guard.h"
+#include "executor/stores/former_stores.h"
 #include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/maps/shard_maps.h"
 #include "main/crash_report.h"
@@ -364,6 +365,7 @@ Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& serv
 Status take_role(Server& server, Acceptor& acceptor, Services& services, const Options& options) {
   RETURN_IF_ERROR(services.tls.follow(options));
   RETURN_IF_ERROR(check_secret_options(options));
+  server.stores.before_promotion = [&server] { begin_former_stores_pause(server); };
   services.replicator.take_role();
   if (!options.has_bus()) return cluster::check_start_outside_cluster(options.cluster_config_file);
   auto opened = cluster::BusThread::open(server, services.replicator, options);

@@ -247,6 +247,7 @@ void Stores::guard_near_caches(int64_t now_ms) {
 
 void Stores::note_promotion(Succession succession) {
   if (!server_.replication.is_replica.load()) return;
+  before_promotion();
   const Replication* const replication = server_.replication.replication;
   const Promotion promotion{succession, replication != nullptr ? replication->stats().id : ""};
   const MutexLock lock(mutex_);

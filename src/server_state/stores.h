@@ -171,6 +171,8 @@ class Stores {
   std::function<std::unique_ptr<OutboxWriter>()> make_writer;
   // These keep store/tenure.h up to date: before a new replica gets any data, and now and then.
   std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
+  // It runs before a replica becomes a master, with all shards held.
+  std::function<void()> before_promotion = [] {};
   // The start has read the log of a graceful stop. Fixed before clients are served.
   bool has_all_changes = false;
   uint64_t first_role_epoch = 0;  // the role epoch at that start

@@ -1,14 +1,17 @@
 """Starts whose configuration gives a map another store than the one from which its keys came."""
 from __future__ import annotations
 
+import contextlib
 import os
+import time
 
-from tests.harness import until
+from tests.harness import WAIT_SECONDS, Client, Server, until
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.fixtures.databases import SqliteTable
 from tests.harness.fixtures.maps import DURABLE, NO_MAPS, Maps, check_equal, syncs_of
 from tests.harness.fixtures.stores import BEHIND, MAP, StoreFixture, follow, map_of
 from tests.harness.requests import script
+from tests.harness.resp import is_error
 
 
 def two_tables(fixture: StoreFixture) -> SqliteTable:
@@ -22,6 +25,18 @@ def two_tables(fixture: StoreFixture) -> SqliteTable:
 
 def reading(table: SqliteTable, name: str, more: str = "") -> Maps:
     return map_of(table.fields(name), more)
+
+
+def first_value_of_master(*servers: Server) -> object:
+    """The first value of m:1 that one of them serves as a master. It asks without a pause, to meet a short window."""
+    deadline = time.monotonic() + WAIT_SECONDS
+    while time.monotonic() < deadline:
+        for server in servers:
+            with contextlib.suppress(OSError), Client(server.port) as client:
+                role, value = client.call_all([("ROLE",), ("GET", "m:1")])
+                if role[0] == b"master" and not is_error(value):
+                    return value
+    raise AssertionError("no master serves m:1")
 
 
 def test_other_table_after_log(fixture: StoreFixture) -> None:
@@ -67,6 +82,16 @@ def test_same_rows_keep_keys(fixture: StoreFixture) -> None:
             client.expect("GET m:1", "own")
 
 
+def test_other_database_at_new_address(fixture: StoreFixture) -> None:
+    """MAP.CLEAR drops the keys that a new address has kept, and touches no row"""
+    table = two_tables(fixture)
+    node, client = fixture.serve(table, "", *DURABLE)
+    client.expect("GET m:1", "first")
+    table.put({"1": "moved"})
+    with node.restart(node.terminate, map_of(table.fields().replace("/app.db", "/./app.db"), BEHIND)) as client:
+        script(client, f"GET m:1 -> first \n MAP.CLEAR {MAP} -> 1 \n GET m:1 -> moved")
+
+
 def test_store_changed_at_run_time(fixture: StoreFixture) -> None:
     """the data know of a change by MAP.SET: a start with that store keeps the keys, and one with the old drops them"""
     table = two_tables(fixture)
@@ -108,8 +133,28 @@ def test_replica_follows_changed_store(fixture: StoreFixture) -> None:
     assert replica.in_memory() == [] and syncs_of(master) == (0, 1)
 
 
+def test_promoted_replica_hides_former_keys(fixture: StoreFixture) -> None:
+    """no read that follows the promotion sees a key of the former table, not even while writes are paused"""
+    table = two_tables(fixture)
+    master, client = fixture.serve(table, "", *DURABLE)
+    client.expect("GET m:1", "first")
+    quick, paused = replicas = [follow(fixture, master, *DURABLE) for _ in range(2)]
+    for replica in replicas:
+        replica.restart(replica.terminate, reading(table, "others")).close()
+        check_equal(master, replica)
+    with quick.connect() as reader:
+        replies = reader.call_all([("GET", "m:1"), ("REPLICAOF", "NO", "ONE"), ("KEYS", "m:*"), ("GET", "m:1")])
+        assert replies == [b"first", b"OK", [], b"second"], replies
+    paused.order("CLIENT", "PAUSE", 600_000, "WRITE")
+    paused.order("REPLICAOF", "NO", "ONE")
+    reader = fixture.begin(paused, "GET m:1")
+    until("the read waits", lambda: paused.info("clients")["blocked_clients"] == "1")
+    paused.order("CLIENT", "UNPAUSE")
+    assert reader.read() == b"second"
+
+
 def test_group_changes_store(fixture: StoreFixture) -> None:
-    """in a rolling restart, all members lose the keys when the first one with the new table leads"""
+    """in a rolling restart, the first member with the new table that leads serves no old key, and all lose them"""
     table = two_tables(fixture)
     group = Group(fixture.binary, fixture.folder)
     group.servers, group.endings = fixture.servers, fixture.endings
@@ -122,20 +167,50 @@ def test_group_changes_store(fixture: StoreFixture) -> None:
         member.restart()
         group.await_whole()
     assert group.ask("DBSIZE") == 2
+    successors = group.replicas()
     group.order_failover(group.master())
+    assert first_value_of_master(*successors) == b"second"
+    group.await_whole()
+    assert group.ask("MAP.EVICT", "m:1") == 1
     for member in group.present():
         until(f"{member.name} has one key", lambda: member.info("keyspace").get("db0", "").startswith("keys=1,"))
     assert group.ask("MGET", "m:1", "plain") == [b"second", b"1"]
 
 
 def test_cluster_changes_store(fixture: StoreFixture) -> None:
-    """a master in a cluster drops the keys of the former table when it serves its slots again"""
+    """a master in a cluster serves no key of the former table after its start, even if it may read while down"""
     table = two_tables(fixture)
     fixture.flags += [*DURABLE, "--enable-protected-configs", "yes"]
     node, = fixture.cluster([reading(table, "texts")])
     assert node.ask("GET", "m:1") == b"first"
+    for name, value, reads_when_down in (("others", b"second", "no"), ("texts", b"first", "yes")):
+        node.flags += ["--cluster-allow-reads-when-down", reads_when_down]
+        node.restart(node.terminate, reading(table, name)).close()
+        assert first_value_of_master(node) == value
+
+
+def test_cluster_replica_takes_over(fixture: StoreFixture) -> None:
+    """a replica with the new table serves no key of the former one after CLUSTER FAILOVER"""
+    table = two_tables(fixture)
+    fixture.flags += [*DURABLE, "--enable-protected-configs", "yes"]
+    master, replica = fixture.cluster([reading(table, "texts")] * 2, [0])
+    assert master.ask("GET", "m:1") == b"first"
+    replica.restart(replica.terminate, reading(table, "others")).close()
+    until("the replica has the key", lambda: replica.info("replication")["master_link_status"] == "up" and
+          replica.ask("DBSIZE") == 1)
+    replica.order("CLUSTER", "FAILOVER", "TAKEOVER")
+    assert first_value_of_master(replica) == b"second"
+
+
+def test_master_without_slots_changes_store(fixture: StoreFixture) -> None:
+    """a master without slots never gets to drop keys, and its clients do not wait for that"""
+    table = two_tables(fixture)
+    fixture.flags += [*DURABLE, "--enable-protected-configs", "yes"]
+    node, = fixture.cluster([reading(table, "texts")])
+    node.order("FLUSHALL")
+    node.order("CLUSTER", "FLUSHSLOTS")
     node.restart(node.terminate, reading(table, "others")).close()
-    until("the new table is read", lambda: node.ask("GET", "m:1") == b"second")
+    until("DBSIZE is answered", lambda: node.ask("DBSIZE") == 0)
 
 
 def test_former_store_unknown(fixture: StoreFixture) -> None:

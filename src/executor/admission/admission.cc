@@ -18,6 +18,7 @@
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
 #include "executor/tier/tier_gate.h"
+#include "server_state/cluster_errors.h"
 #include "server_state/feature_table.h"
 
 namespace cobnut {
@@ -269,6 +270,16 @@ Bytes data_are_loaded(const AdmissionRequest& attempt) {
   return waits ? err::kLoadingData : Bytes();
 }
 
+// A master cannot drop the keys of former stores while its cluster is down, so nobody waits for it.
+Bytes former_keys_can_go(const AdmissionRequest& attempt) {
+  const Server& server = attempt.server;
+  if (!attempt.request.session->may_be_refused() ||
+      !server.pauses.has(PauseReason::kFormerStores) || !server.cluster.is_down.load() ||
+      !server.cluster.shows_slots() || server.replication.is_replica.load())
+    return {};
+  return uses_data(attempt.request) ? err::kClusterDown : Bytes();
+}
+
 Bytes no_script_is_slow(const AdmissionRequest& attempt) {
   if (!attempt.request.session->may_be_refused()) return {};
   return !(attempt.flags() & kAllowBusy) && attempt.server.slow_scripts.any()
@@ -337,6 +348,7 @@ constexpr Check kChecks[] = {
     {kOnce, sites({kScriptStart}), script_gets_fresh_data},
     {kOnce, sites({kRead}), data_are_loaded},
     {kOnce, sites({kRead}), member_serves_data},
+    {kOnce, sites({kRead}), former_keys_can_go},
     {kOnce, sites({kRead}), no_script_is_slow},
     {kEachCommand, sites({kRun, kInTransaction, kScript}), monitors_no_keys},
 };

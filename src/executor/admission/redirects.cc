@@ -197,10 +197,7 @@ std::string refusal_of_member(const AdmissionRequest& attempt) {
   const ClusterState& cluster = attempt.server.cluster;
   const bool only_votes = attempt.server.options.current().failover_vote_only;
   if ((!only_votes && !cluster.is_down.load()) || attempt.client.replays) return {};
-  bool uses_data = false;
-  for_each_command(attempt.request,
-                   [&](const CommandSpec& spec, const Args&) { uses_data |= needs_lease(spec); });
-  if (!uses_data) return {};
+  if (!uses_data(attempt.request)) return {};
   if (only_votes) return std::string(err::kOnlyVotes);
   const FailoverGroup::View view = cluster.group->view();
   return view->waits_for.empty() ? std::string(err::kGroupIsDown) : "MASTERDOWN " + view->waits_for;

@@ -48,6 +48,14 @@ void for_each_command(const Request& request, F f) {
     f(*queued.spec, queued.args);
 }
 
+// Returns true if the request, or a command queued for EXEC, reads or changes data.
+inline bool uses_data(const Request& request) {
+  bool uses = false;
+  for_each_command(request,
+                   [&](const CommandSpec& spec, const Args&) { uses |= needs_lease(spec); });
+  return uses;
+}
+
 inline int database_or(int64_t db, int otherwise, const Server& server) {
   return db >= 0 && db < server.shards[0]->keyspace.databases() ? static_cast<int>(db) : otherwise;
 }

@@ -59,6 +59,38 @@ StoreDigests parse_digests(Bytes text) {
   return digests;
 }
 
+struct StoreChanges {
+  StoreChanges(const Server& server, Bytes former, DroppedKeys its_which)
+      : before(parse_digests(former)),
+        after(current_digests(server, its_which)),
+        which(its_which) {}
+
+  bool drops(Bytes key) const {
+    const Bytes had = store_digest_for(key, before), has = store_digest_for(key, after);
+    return had != has && (which == DroppedKeys::kOfAllChanges || !(had.empty() || has.empty()));
+  }
+
+  // A key fares as its longest prefix does, so no key is dropped if there is none.
+  std::vector<Bytes> dropped_prefixes() const {
+    std::vector<Bytes> prefixes;
+    for (const StoreDigests* digests : {&before, &after}) {
+      for (const auto& [prefix, digest] : *digests) {
+        if (drops(prefix)) prefixes.emplace_back(prefix);
+      }
+    }
+    return prefixes;
+  }
+
+  const StoreDigests before, after;
+  const DroppedKeys which;
+};
+
+bool has_replaced_store(const Server& server) {
+  const StoreChanges changes(server, server.replica_set_records.get(kStoreRecord),
+                             DroppedKeys::kOfReplacedStores);
+  return !changes.dropped_prefixes().empty();
+}
+
 }  // namespace
 
 std::string describe_stores(const Server& server, DroppedKeys which) {
@@ -73,22 +105,28 @@ bool has_current_store_record(const Server& server) {
          describe_stores(server, DroppedKeys::kOfReplacedStores);
 }
 
+void begin_former_stores_pause(Server& server) {
+  if (has_replaced_store(server)) server.pauses.begin(PauseReason::kFormerStores);
+}
+
+// A master without slots never leads, and serves no key.
+void review_former_stores_pause(Server& server) {
+  if (!server.pauses.has(PauseReason::kFormerStores)) return;
+  if (server.replication.is_replica.load() || !has_replaced_store(server) ||
+      (server.cluster.shows_slots() && !server.has_slots()))
+    server.pauses.end(PauseReason::kFormerStores);
+  server.resume_clients();
+}
+
 bool drop_keys_of_former_stores(Server& server, Bytes former, DroppedKeys which) {
-  const StoreDigests before = parse_digests(former), after = current_digests(server, which);
-  const auto goes = [&](Bytes key) {
-    const Bytes had = store_digest_for(key, before), has = store_digest_for(key, after);
-    return had != has && (which == DroppedKeys::kOfAllChanges || !(had.empty() || has.empty()));
-  };
-  bool may_drop = false;  // A key fares as its longest prefix does.
-  for (const StoreDigests* digests : {&before, &after}) {
-    for (const auto& [prefix, digest] : *digests) {
-      if (!goes(prefix)) continue;
-      may_drop = true;
-      const Store* const store = server.stores.of_key(0, prefix);
-      if (store != nullptr && store->mirror != nullptr) store->mirror->note_gap();
-    }
+  const StoreChanges changes(server, former, which);
+  const std::vector<Bytes> prefixes = changes.dropped_prefixes();
+  if (prefixes.empty()) return false;
+  for (const Bytes prefix : prefixes) {
+    const Store* const store = server.stores.of_key(0, prefix);
+    if (store != nullptr && store->mirror != nullptr) store->mirror->note_gap();
   }
-  if (!may_drop) return false;
+  const auto goes = [&](Bytes key) { return changes.drops(key); };
   size_t dropped = 0;
   for (Shard* shard : server.shards) dropped += drop_keys_if(*shard, goes);
   if (dropped == 0) return false;
@@ -108,6 +146,7 @@ void adopt_current_stores(Server& server, Effects* effects) {
   drop_keys_of_former_stores(server, server.replica_set_records.get(kStoreRecord),
                              DroppedKeys::kOfReplacedStores);
   renew_store_record(server, effects);
+  review_former_stores_pause(server);
 }
 
 }  // namespace cobnut

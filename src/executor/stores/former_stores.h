@@ -1,7 +1,8 @@
 // The data remember from which stores their keys have come, in the replica set record "stores". So
 // the record is in the AOF, in dumps and on replicas, in order with the keys. A master whose maps
 // have other stores drops these keys, and renews the record in the same frame (rule O30 of
-// store/README.md). A replica keeps what its master has.
+// store/README.md). A replica keeps what its master has. Until a new master may write,
+// PauseReason::kFormerStores keeps its clients from these keys.
 #pragma once
 
 #include <string>
@@ -23,6 +24,14 @@ enum class DroppedKeys : bool {
 // Returns the prefixes of the maps in force, each with a digest of its store. Any thread.
 std::string describe_stores(const Server& server, DroppedKeys which);
 bool has_current_store_record(const Server& server);  // Any thread.
+
+// Makes commands on data wait if the record names a store that was replaced.
+// REQUIRES: this server serves no client yet, or is being promoted.
+void begin_former_stores_pause(Server& server);
+// Ends that pause if no client can read a key of a former store from this master. Otherwise the
+// waiting requests are judged again, since the cluster may be down by now.
+// REQUIRES: a shard is held, so that no promotion is under way.
+void review_former_stores_pause(Server& server);
 
 // -- These REQUIRE that all shards are held.
 

@@ -85,6 +85,11 @@ bool lacks_lease(const PauseCandidate& w) {
   return needs_lapsed_lease(w.request, w.server, w.now_ms, is_gathered);
 }
 
+bool may_meet_former_keys(const PauseCandidate& w) {
+  return !w.server.replication.is_replica.load() &&
+         routable(w.request.spec, w.request.args.argv()) && uses_data(w.request);
+}
+
 // The flags of a script do not tell whether it publishes, so it does not wait.
 bool may_publish(const PauseCandidate& w) {
   constexpr uint64_t kPublishes = kPubsub | kMayReplicate;
@@ -125,6 +130,7 @@ constexpr PauseRule kWaitRules[] = {
     {PauseReason::kTargetBehind, WaitKind::kMigration, may_feed_slow_target, kFromInput},
     {PauseReason::kClosedSlots, WaitKind::kMigration, meets_closed_slot},
     {PauseReason::kLeaseLapsed, WaitKind::kLease, lacks_lease},
+    {PauseReason::kFormerStores, WaitKind::kStore, may_meet_former_keys},
     {PauseReason::kSubscribersBehind, WaitKind::kSubscribers, may_publish,
      wait_stages({DispatchStage::kSolo, DispatchStage::kSlice})},
 };

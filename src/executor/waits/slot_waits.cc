@@ -71,8 +71,7 @@ bool needs_lapsed_lease(const Request& request, const Server& server, int64_t no
   const ClusterState& cluster = server.cluster;
   if (now_ms < cluster.serves_until_ms.load()) return false;
   if (cluster.is_down.load() && !(is_gathered && cluster.group != nullptr)) return false;
-  return any_command(request,
-                     [](const CommandSpec& spec, const Args&) { return needs_lease(spec); });
+  return routable(request.spec, request.args.argv()) && uses_data(request);
 }
 
 }  // namespace cobnut
