@@ -111,19 +111,15 @@ void report_refusals(const KeyNode& master, Section& section) {
       {"MEMORY USAGE", "The memory in the source, and whether huge keys are missed"},
       {"DUMP", "The serialized values, which were measured by their elements instead"},
       {"XINFO GROUPS", "The memory of pending entries and consumers"},
+      {"XINFO CONSUMERS", "The memory of consumers"},
+      {"XPENDING", "The memory of pending entries"},
+      {"XREVRANGE", "Whether the head of a stream is like its other entries"},
+      {"HPTTL", "The memory of the TTLs of fields"},
       {"PTTL", "The memory of TTLs"}};
   for (const auto& [command, error] : master.refused()) {
     const auto loss = losses.find(command);
     section.refused(loss != losses.end() ? loss->second : "A part of the keys", command, error);
   }
-}
-
-void report_incomplete_keys(const ServerValues& values, Section& section) {
-  std::vector<std::string> names;
-  for (const std::string& key : values.incomplete_keys()) names.push_back(name_text(key));
-  if (names.empty()) return;
-  section.not_checked("The memory of " + listed(names) + " may be too low, since it leaves out " +
-                      "pending entries, consumers and the TTLs of fields. Check a dump file.");
 }
 
 Status check_servers(Source& source, const CheckFlags& flags, Section& section) {
@@ -136,7 +132,6 @@ Status check_servers(Source& source, const CheckFlags& flags, Section& section) 
   ServerValues values(masters, section);
   if (!census.sample.keys().empty()) RETURN_IF_ERROR(values.avoid_touching());
   RETURN_IF_ERROR(report_memory(census, values, masters, section));
-  report_incomplete_keys(values, section);
   if (values.touched_keys() > 0) {
     section.note("The server has no CLIENT NO-TOUCH for this user, so " +
                  counted(values.touched_keys(), "key") + " now count as recently used.");

@@ -10,7 +10,8 @@ namespace {
 // ACL SETUSER refuses the name of a command that the server lacks. A server says "unknown" before
 // it looks at permissions or arguments, so the bare name tells.
 Result<bool> server_has(Node& node, Bytes name) {
-  if (!name.starts_with("ft.") && name != "client|no-touch" && name != "function|list") return true;
+  constexpr Bytes kRecentCommands[] = {"client|no-touch", "function|list", "hpttl"};
+  if (!name.starts_with("ft.") && std::ranges::count(kRecentCommands, name) == 0) return true;
   const size_t bar = name.find('|');
   Words request = {std::string(name.substr(0, bar))};
   if (bar != Bytes::npos) request.emplace_back(name.substr(bar + 1));

@@ -15,10 +15,12 @@ constexpr Bytes kServerCommands[] = {"info",          "config|get",    "client|l
 constexpr Bytes kSentinelCommands[] = {"sentinel|masters", "sentinel|replicas"};
 
 constexpr Bytes kKeyCommands[] = {
-    "select",       "dbsize",          "scan",   "randomkey", "type",  "pttl",  "dump",
-    "memory|usage", "object|encoding", "strlen", "hlen",      "llen",  "scard", "zcard",
-    "xlen",         "getrange",        "lrange", "hscan",     "sscan", "zscan", "xrange",
-    "xinfo|groups", "client|no-touch"};
+    "select",   "dbsize",         "scan",         "randomkey",       "type",
+    "pttl",     "dump",           "memory|usage", "object|encoding", "strlen",
+    "hlen",     "llen",           "scard",        "zcard",           "xlen",
+    "getrange", "lrange",         "hscan",        "sscan",           "zscan",
+    "xrange",   "xrevrange",      "xpending",     "xinfo|groups",    "xinfo|consumers",
+    "hpttl",    "client|no-touch"};
 
 constexpr Bytes kSearchCommands[] = {"ft._list", "ft.info", "ft.syndump", "ft.aliaslist",
                                      "ft.config|get"};

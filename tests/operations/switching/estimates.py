@@ -140,17 +140,6 @@ def test_estimate_of_uneven_keys(fixture: SwitchingFixture) -> None:
             alone.stop()
 
 
-def test_estimate_of_pending_entries(fixture: SwitchingFixture) -> None:
-    """pending entries, which take far more memory in the source, are not taken for large entries"""
-    source = fixture.source()
-    fill(source, (("XADD", "orders", "*", "text", f"{i:040}") for i in range(30_000)))
-    for group in "abc":
-        source.order("XGROUP", "CREATE", "orders", group, 0)
-        source.ask("XREADGROUP", "GROUP", group, "worker", "STREAMS", "orders", ">")
-    total = rows_of(fixture.check(source))["(total)"]
-    assert 1 << 20 < total["cobnut"] < total["source"] / 2, total
-
-
 def test_estimate_admits_doubt(fixture: SwitchingFixture) -> None:
     """a key that is too uneven for the part that the check may read is not checked"""
     source = fixture.source()

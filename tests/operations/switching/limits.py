@@ -7,7 +7,7 @@ from tests.harness import Server
 from tests.harness.cluster import Cluster
 
 from .estimates import expect_import, fill, rows_of, save
-from .fixture import REDIS_7, REDIS_8, SwitchingFixture
+from .fixture import REDIS_7, SwitchingFixture
 
 
 def fill_compressed_queue(source: Server, name: str) -> None:
@@ -74,26 +74,3 @@ def test_limit_changes_stripes(fixture: SwitchingFixture) -> None:
         source.order("CONFIG", "SET", "maxmemory", limit)
         estimate = rows_of(fixture.check(source, "--rate", 1_000_000))["(total)"]["cobnut"]
         expect_import(fixture, save(source), {limit: estimate}, ["--maxmemory", limit])
-
-
-def test_large_groups_are_flagged(fixture: SwitchingFixture) -> None:
-    """a huge stream is not checked if its estimate leaves out many pending entries or consumers"""
-    source = fixture.source()
-    for name in ("calm", "crowded", "pending"):
-        fill(source, (("XADD", name, "*", "text", "x" * 500) for _ in range(4000)))
-        source.order("XGROUP", "CREATE", name, "group", 0)
-        source.ask("XREADGROUP", "GROUP", "group", "worker", "COUNT", 2000 if name == "pending" else 5,
-                   "STREAMS", name, ">")
-    fill(source, (("XGROUP", "CREATECONSUMER", "crowded", "group", i) for i in range(1200)))
-    fixture.check(source, "--rate", 1_000_000).expect("Keys", "not checked", "of crowded and pending may be too low")
-
-
-def test_field_ttls_are_flagged(fixture: SwitchingFixture) -> None:
-    """a huge hash is not checked once fields have TTLs"""
-    fixture.program(REDIS_8)
-    for kind in set(fixture.kinds()) - {REDIS_7}:
-        source = fixture.source(kind)
-        fill(source, (("HSET", "hash", i, "x" * 500) for i in range(4000)))
-        assert not fixture.check(source).findings("Keys", "not checked")
-        source.ask("HEXPIRE", "hash", 9999, "FIELDS", 4000, *range(4000))
-        fixture.check(source).expect("Keys", "not checked", "of hash may be too low")

@@ -1,13 +1,18 @@
 #include "main/check/keys/elements.h"
 
 #include <algorithm>
+#include <cmath>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <random>
 #include <utility>
 
 #include "base/numbers.h"
 #include "main/check/keys/element_sizes.h"
+#include "main/check/keys/field_ttls.h"
+#include "main/check/keys/stream_groups.h"
+#include "main/check/keys/stream_probes.h"
 #include "main/check/keys/trial_keyspace.h"
 #include "rdb/codec.h"
 #include "rdb/writer.h"
@@ -31,6 +36,8 @@ struct Whole {
   int64_t length;
   double bytes;           // its memory in the source; 0: not known
   double text_bytes_max;  // Reading a stream ends after so much text.
+  // Only a stream whose groups take much of `bytes` has this. See probe_entry_bytes().
+  std::optional<double> probed_entry_bytes = {};
 
   Result<Answer> ask(const Words& request) const { return master.ask(key.db, request); }
 };
@@ -127,10 +134,29 @@ Result<Elements> read_members(const Whole& whole, int64_t count) {
   begin_body(out, kType, members->size());
   for (const auto& [member, value] : *members) {
     out.text(member);
-    if (kType == rdb::ValueType::kHash) out.text(value);
     if (kType == rdb::ValueType::kZset2) out.double_binary(parse_double(value).value_or(0));
   }
   return Elements{out.take(), std::ssize(*members), std::move(sizes)};
+}
+
+Result<Elements> read_hash(const Whole& whole, int64_t count) {
+  ElementSizes sizes;
+  Result<Members> members = scan_members(whole, count, sizes);
+  RETURN_IF_ERROR(members);
+  std::vector<Bytes> fields;
+  for (const auto& [field, value] : *members) fields.emplace_back(field);
+  Result<std::vector<int64_t>> deadlines = read_field_deadlines(whole.master, whole.key, fields);
+  RETURN_IF_ERROR(deadlines);
+  rdb::Writer out(rdb::LongTexts::kPlain);
+  begin_body(out, deadlines->empty() ? rdb::ValueType::kHash : rdb::ValueType::kHash2,
+             fields.size());
+  size_t index = 0;
+  for (const auto& [field, value] : *members) {
+    out.text(field);
+    out.text(value);
+    if (!deadlines->empty()) out.fixed((*deadlines)[index++]);
+  }
+  return Elements{out.take(), std::ssize(fields), std::move(sizes)};
 }
 
 // An entry is its id, and an array of fields and values. Returns the bytes of those.
@@ -146,8 +172,9 @@ size_t append_entry(StreamValue& stream, const Answer& entry) {
   return bytes;
 }
 
-Status append_head(StreamValue& stream, const Whole& whole, int64_t count) {
+Status append_head(StreamValue& stream, const Whole& whole, int64_t count, ElementSizes& sizes) {
   double bytes_left = whole.text_bytes_max;
+  sizes.begin_piece();
   for (int64_t left = count; left > 0 && bytes_left > 0 && stream.last_id() != kStreamIdMax;
        left -= kElementsAtOnce) {
     const std::string from(StreamIdText().of(stream.last_id().next()));
@@ -155,8 +182,11 @@ Status append_head(StreamValue& stream, const Whole& whole, int64_t count) {
         {"XRANGE", whole.key.name, from, "+", "COUNT", to_text(std::min(left, kElementsAtOnce))});
     RETURN_IF_ERROR(range);
     if (range->elements.empty()) break;
-    for (const Answer& entry : range->elements)
-      bytes_left -= static_cast<double>(append_entry(stream, entry));
+    for (const Answer& entry : range->elements) {
+      const size_t bytes = append_entry(stream, entry);
+      sizes.add(bytes);
+      bytes_left -= static_cast<double>(bytes);
+    }
   }
   return Ok{};
 }
@@ -169,12 +199,13 @@ Result<Elements> read_stream(const Whole& whole, int64_t count) {
   auto* const stream = new StreamValue(keyspace.heap());
   rdb::Loaded built(keyspace);
   built.value = {.type = Type::kStream, .encoding = Encoding::kStream, .collection = stream};
-  RETURN_IF_ERROR(append_head(*stream, whole, count));
+  Elements elements;
+  RETURN_IF_ERROR(append_head(*stream, whole, count, elements.sizes));
   const Key name{Bytes("stream")};
   if (keyspace.put(0, name, Found(), built.value, kNoExpiry, Event::kNone) != WriteResult::kOk)
     return Elements();
   built.stored();
-  Elements elements{.count = static_cast<int64_t>(stream->length())};
+  elements.count = static_cast<int64_t>(stream->length());
   elements.stream_bytes = static_cast<double>(trial.bytes_of("stream"));
   rdb::append_value_body(elements.body, *keyspace.stored(0, name).entry);
   return elements;
@@ -191,7 +222,7 @@ constexpr ElementType kElementTypes[] = {
     {"list", "LLEN", read_list, 16},
     {"set", "SCARD", read_members<rdb::ValueType::kSet>, 80},
     {"zset", "ZCARD", read_members<rdb::ValueType::kZset2>, 130},
-    {"hash", "HLEN", read_members<rdb::ValueType::kHash>, 80},
+    {"hash", "HLEN", read_hash, 80},
     {"stream", "XLEN", read_stream}};
 
 int64_t halved_to(int64_t length, double count_max) {
@@ -208,18 +239,24 @@ int64_t count_to_read(int64_t length, double bytes) {
   return halved_to(length, count_max);
 }
 
+FetchedValue as_in_source(double bytes) {
+  return {.other_bytes = bytes > kWholeValueBytesMax ? bytes : 0};
+}
+
 FetchedValue scaled_up(Elements read, const Whole& whole) {
   return {std::move(read.body),
           static_cast<double>(whole.length) / static_cast<double>(read.count)};
 }
 
-// A stream has no positions to read from, but Redis packs it much as Cobnut does. So its memory
-// there shows whether the head is typical. Pending entries can hide that it is.
-bool is_typical(const Elements& head, const Whole& whole) {
+// Redis packs a stream much as Cobnut does, so its memory there shows whether the head is typical.
+// Large groups hide that, and then the probes must tell.
+double error_of_head(const Elements& head, const Whole& whole) {
   constexpr double kFactorMax = 1.25;
-  const double factor = (whole.bytes / static_cast<double>(whole.length)) /
-                        (head.stream_bytes / static_cast<double>(head.count));
-  return factor >= 1 / kFactorMax && factor <= kFactorMax;
+  const double bytes_of_each = head.stream_bytes / static_cast<double>(head.count);
+  if (const std::optional<double> probed = whole.probed_entry_bytes)
+    return *probed == 0 ? 0 : std::abs(*probed - head.sizes.mean()) / bytes_of_each;
+  const double factor = whole.bytes / static_cast<double>(whole.length) / bytes_of_each;
+  return whole.bytes == 0 || (factor >= 1 / kFactorMax && factor <= kFactorMax) ? 0 : 1;
 }
 
 // Returns by what share an estimate from these elements may be wrong. Elements that are all alike
@@ -227,7 +264,7 @@ bool is_typical(const Elements& head, const Whole& whole) {
 double error_of(const Elements& read, const Whole& whole, const ElementType& type) {
   constexpr double kAllocationFactorMax = 1.25;
   if (read.count >= whole.length) return 0;
-  if (type.name == "stream") return whole.bytes == 0 || is_typical(read, whole) ? 0 : 1;
+  if (type.name == "stream") return error_of_head(read, whole);
   const double explained = static_cast<double>(whole.length) *
                            (kAllocationFactorMax * read.sizes.mean() + type.overhead_max);
   const double unexplained_share = whole.bytes > 0 ? 1 - explained / whole.bytes : 0;
@@ -251,10 +288,42 @@ Result<FetchedValue> refined(Elements read, const Whole& whole, const ElementTyp
     if (more->count > read.count) read = std::move(*more);
   }
   const bool is_doubtful = error_of(read, whole, type) > kToleratedError;
-  if (is_doubtful && type.name == "stream")
+  if (is_doubtful && type.name == "stream" && !whole.probed_entry_bytes)
     return FetchedValue{.other_bytes = whole.bytes, .is_doubtful = true};
   FetchedValue value = scaled_up(std::move(read), whole);
   value.is_doubtful = is_doubtful;
+  return value;
+}
+
+Result<FetchedValue> read_part(const Whole& whole, const ElementType& type, int64_t count,
+                               double& spare_bytes) {
+  if (count == 0) return as_in_source(whole.bytes);
+  Result<Elements> read = type.read(whole, count);
+  RETURN_IF_ERROR(read);
+  if (read->count == 0) return as_in_source(whole.bytes);
+  return refined(std::move(*read), whole, type, spare_bytes);
+}
+
+// The groups are added to the entries, unless the source's memory stands in for both.
+Result<FetchedValue> read_stream_and_groups(Whole whole, const ElementType& type,
+                                            double& spare_bytes) {
+  constexpr double kSourceItemBytesMax = 1000;  // Redis 7.0 counts so much for a pending entry.
+  Result<GroupsEstimate> groups = estimate_groups(whole.master, whole.key);
+  RETURN_IF_ERROR(groups);
+  if (whole.length == 0)
+    return FetchedValue{.other_bytes = groups->bytes, .is_doubtful = groups->is_doubtful};
+  int64_t count = count_to_read(whole.length, whole.bytes);
+  if (count < whole.length && groups->items * kSourceItemBytesMax > kToleratedError * whole.bytes) {
+    Result<double> probed = probe_entry_bytes(whole.master, whole.key, whole.text_bytes_max);
+    RETURN_IF_ERROR(probed);
+    whole.probed_entry_bytes = *probed;
+    count = std::max<int64_t>(count, 1);
+    if (*probed > 0) count = std::max(count, halved_to(whole.length, kPartBytesMax / *probed));
+  }
+  Result<FetchedValue> value = read_part(whole, type, count, spare_bytes);
+  RETURN_IF_ERROR(value);
+  if (!value->body.empty()) value->other_bytes = groups->bytes;
+  value->is_doubtful |= groups->is_doubtful;
   return value;
 }
 
@@ -263,23 +332,18 @@ Result<FetchedValue> refined(Elements read, const Whole& whole, const ElementTyp
 // Huge strings and huge elements take about their own bytes in any server.
 Result<FetchedValue> read_elements(KeyNode& master, const SampledKey& key, double bytes,
                                    double& spare_bytes) {
-  const FetchedValue as_there{.other_bytes = bytes > kWholeValueBytesMax ? bytes : 0};
   const auto* const type = std::ranges::find(kElementTypes, key.type, &ElementType::name);
-  if (type == std::end(kElementTypes)) return as_there;
+  if (type == std::end(kElementTypes)) return as_in_source(bytes);
   Result<Answer> answer = master.ask(key.db, {type->length_command, key.name});
   RETURN_IF_ERROR(answer);
   const int64_t length = answer->integer;
-  if (answer->is_error() || length <= 0) return as_there;
+  if (answer->is_error() || length < 0) return as_in_source(bytes);
+  const Whole whole{master, key, length, bytes, std::max<double>(spare_bytes, kWholeValueBytesMax)};
+  if (key.type == "stream") return read_stream_and_groups(whole, *type, spare_bytes);
   const bool is_string = key.type == "string";
   if (is_string && length > int64_t{kWholeValueBytesMax})
     return FetchedValue{.other_bytes = static_cast<double>(length)};
-  const int64_t count = is_string ? length : count_to_read(length, bytes);
-  if (count == 0) return as_there;
-  const Whole whole{master, key, length, bytes, std::max<double>(spare_bytes, kWholeValueBytesMax)};
-  Result<Elements> read = type->read(whole, count);
-  RETURN_IF_ERROR(read);
-  if (read->count == 0) return as_there;
-  return refined(std::move(*read), whole, *type, spare_bytes);
+  return read_part(whole, *type, is_string ? length : count_to_read(length, bytes), spare_bytes);
 }
 
 }  // namespace cobnut::check

@@ -18,34 +18,6 @@ constexpr double kSpareBytesMax = 32 << 20;
 
 bool is_small(double bytes) { return bytes > 0 && bytes <= kWholeValueBytesMax; }
 
-// Redis and Valkey count such hashes for each database, so it may be another one that has them.
-bool may_have_field_ttls(const Node& master, int db) {
-  const Fields counts = into::fields_of(master.info("db" + to_text(db)), ',', '=');
-  return std::ranges::any_of(counts, [](const auto& count) {
-    return (count.first == "subexpiry" || count.first == "keys_with_volatile_items") &&
-           count.second != "0";
-  });
-}
-
-Result<bool> has_large_groups(KeyNode& master, const SampledKey& stream) {
-  constexpr int64_t kNegligibleMax = 1000;  // pending entries and consumers
-  Result<Answer> groups = master.ask(stream.db, {"XINFO", "GROUPS", stream.name});
-  RETURN_IF_ERROR(groups);
-  int64_t count = 0;
-  for (const Answer& group : groups->elements) {
-    for (size_t i = 0; i + 1 < group.elements.size(); i += 2) {
-      if (group.elements[i].text == "pending" || group.elements[i].text == "consumers")
-        count += std::clamp<int64_t>(group.elements[i + 1].integer, 0, kNegligibleMax + 1);
-    }
-  }
-  return count > kNegligibleMax;
-}
-
-Result<bool> has_more_than_elements(KeyNode& master, const SampledKey& key) {
-  if (key.type == "stream") return has_large_groups(master, key);
-  return key.type == "hash" && may_have_field_ttls(master.node(), key.db);
-}
-
 }  // namespace
 
 Status ServerValues::avoid_touching() {
@@ -79,10 +51,6 @@ Status ServerValues::fetch_from(KeyNode& master, int db, std::span<Wanted> wante
     Result<FetchedValue> value = read_elements(master, *each.key, each.bytes, spare_bytes_);
     RETURN_IF_ERROR(value);
     *each.value = std::move(*value);
-    if (each.value->body.empty()) continue;
-    Result<bool> is_incomplete = has_more_than_elements(master, *each.key);
-    RETURN_IF_ERROR(is_incomplete);
-    if (*is_incomplete) incomplete_keys_.insert(each.key->name);
   }
   return read_expiry_times(master, db, wanted);
 }

@@ -2,7 +2,6 @@
 // DUMP is refused, is read through its elements.
 #pragma once
 
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -24,8 +23,6 @@ class ServerValues final : public ValueReader {
   Result<std::vector<FetchedValue>> fetch(std::span<const SampledKey* const> keys) override;
 
   int64_t touched_keys() const { return touched_keys_; }  // They count as used by the reads.
-  // These were read by their elements, which show no pending entries, consumers or TTLs of fields.
-  const std::set<std::string>& incomplete_keys() const { return incomplete_keys_; }
 
  private:
   // A key to fetch, and the place for its value.
@@ -45,7 +42,6 @@ class ServerValues final : public ValueReader {
   Section& section_;
   std::vector<bool> touches_;  // for each master
   int64_t touched_keys_ = 0;
-  std::set<std::string> incomplete_keys_;
   double spare_bytes_ = 0;  // what this call of fetch() may still read of uneven values
 };
 
