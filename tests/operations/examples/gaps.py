@@ -8,7 +8,8 @@ from tests.harness.resp import is_error
 
 PAGE = "docs/reference/missing.md"
 # The page names these as parts of other commands, or as what to use instead.
-PRESENT = {"BACKUP", "BF.INFO", "CL.THROTTLE", "DEBUG", "FT.HYBRID", "JSON.ARRLEN", "JSON.OBJKEYS", "SCAN", "SLOWLOG"}
+PRESENT = {"BACKUP", "BF.INFO", "CL.THROTTLE", "DEBUG", "FT.HYBRID", "JSON.ARRLEN", "JSON.MERGE", "JSON.MSET",
+           "JSON.OBJKEYS", "JSON.SET", "SCAN", "SLOWLOG"}
 
 
 def test_missing_commands(fixture: Fixture) -> None:
