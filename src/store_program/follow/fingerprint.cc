@@ -92,6 +92,23 @@ UNION ALL SELECT 'role', id, 0,
       ARRAY(SELECT xmin::text FROM pg_auth_members WHERE member = id ORDER BY 1))::text, '', ''
   FROM roles)";
 
+// The functions that views and policies call, and those that these call. The catalog does not know
+// the calls in a quoted body, so any name in it counts. The languages 12 and 13 have no such body.
+constexpr char kFunctionPropertiesSql[] = R"(
+UNION ALL SELECT 'function', oid, 0, xmin::text, '', '' FROM pg_proc WHERE oid = ANY(ARRAY(
+  WITH RECURSIVE used(class, id) AS (
+    SELECT 'pg_rewrite'::regclass::oid, oid FROM pg_rewrite
+      WHERE ev_class = ANY(ARRAY(TABLE named)) AND ev_type = '1'
+    UNION SELECT 'pg_policy'::regclass::oid, oid FROM pg_policy
+      WHERE polrelid = ANY(ARRAY(TABLE named))
+    UNION SELECT callee.* FROM used, LATERAL (
+      SELECT refclassid, refobjid FROM pg_depend WHERE classid = class AND objid = id
+        AND refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)
+      UNION ALL SELECT class, f.oid FROM pg_proc caller, pg_proc f
+        WHERE class = 'pg_proc'::regclass AND caller.oid = id AND caller.prolang > 13
+          AND f.oid >= 16384 AND strpos(lower(caller.prosrc), lower(f.proname)) > 0) callee)
+  SELECT id FROM used WHERE class = 'pg_proc'::regclass)))";
+
 // A change of the publication does not lock writers out, and silences the stream before it is
 // visible. Its xmax shows that early.
 constexpr char kPublicationPropertiesSql[] = R"(
@@ -146,8 +163,8 @@ MaybeFailure Fingerprint::take(std::span<const std::string> names, bool has_own_
   const bool has_schemas = connection_.server_version() >= kVersionWithPublishedSchemas;
   with_properties_sql_ =
       std::string(kWithTreeSql) + kPropertySubjectsSql + kTablePropertiesSql + kFilePropertiesSql +
-      kColumnPropertiesSql + kRightPropertiesSql + kPublicationPropertiesSql +
-      (has_schemas ? kPublishedSchemaPropertiesSql : "") +
+      kColumnPropertiesSql + kRightPropertiesSql + kFunctionPropertiesSql +
+      kPublicationPropertiesSql + (has_schemas ? kPublishedSchemaPropertiesSql : "") +
       (connection_.cell(citus) ? kCitusPropertiesSql : kNoCitusPropertiesSql) + ") ";
   parameters_ = {text_array(names), has_own_sql ? "t" : "f"};
   return read_properties(deadline_ms);

@@ -6,7 +6,10 @@ from tests.harness.fixtures.follow import FOLLOW
 from tests.harness.fixtures.stores import MAP
 from tests.harness.marks import long
 
+from .column_types import ask, sync
 from .fixture import MIRROR, MirrorFixture, answer, answered
+from .rules import await_whole
+from .table import ROWS
 
 SHOP = """CREATE TABLE brands (id int PRIMARY KEY, name text, visits int);
     CREATE TABLE products (id int PRIMARY KEY, name text, brand int REFERENCES brands);
@@ -82,3 +85,25 @@ def test_delaying_transaction(fixture: MirrorFixture) -> None:
         until("the transaction is named",
               lambda: "application 'report', database 'template1', age " in str(node.store()["stream-error"]), 60)
     node.await_store(following=1)
+
+
+def test_redefined_function(fixture: MirrorFixture) -> None:
+    """a followed view shows a new definition of its function, and of one that this calls; another one resets nothing"""
+    def define(name: str, body: str) -> None:
+        items.sql(f"CREATE OR REPLACE FUNCTION {name}(n int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT {body}'")
+        for node in fixture.mirrors:
+            sync(node)
+
+    items, fixture.mirrors = fixture.create(), []
+    define("tax", "1")
+    define("gross", "1000 + tax(n)")
+    items.sql("CREATE VIEW shown AS SELECT id, title, color, gross(price::int) AS price, expires FROM items")
+    items.fields = items.fields.replace("table items", "table shown follow-tables items.id")
+    node = fixture.mirror()
+    await_whole(node)
+    resets = node.store()["resets"]
+    define("unrelated", "1")
+    assert (node.store()["mirror-method"], node.store()["resets"]) == ("follow", resets), node.store()
+    for name, body, price in (("gross", "2000 + tax(n)", 2001), ("tax", "2", 2002)):
+        define(name, body)
+        assert ask(node, "FT.SEARCH", "items", f"@price:[{price} {price}]", "LIMIT", 0, 0) == [ROWS]
