@@ -87,7 +87,12 @@ bool Hosts::suits(const Settings& settings, const Endpoint& endpoint) const {
 MaybeFailure Hosts::check(const Settings& settings, const Endpoint& endpoint, bool is_read_only) {
   if (!suits(settings, endpoint))
     return unavailable("another host has become the primary, or may have");
-  if (!is_read_only || !endpoint.is_chosen_primary()) return {};
+  if (!is_read_only || !endpoint.must_accept_writes(settings)) return {};
+  if (!endpoint.is_chosen) {
+    return unavailable(
+        "the database is read-only, so it may be a replica with old rows; name the primary, or end "
+        "the address with replica=yes");
+  }
   note_loss(endpoint.host, monotonic_clock_us());
   return unavailable("the database has become read-only");
 }
@@ -191,6 +196,20 @@ bool Hosts::has_stand_in() const {
 bool Hosts::may_be_primary(const Endpoint& endpoint) const {
   const MutexLock lock(mutex_);
   return endpoint.role == HostRole::kWritable || (endpoint.has_read_only_user && !user_can_write_);
+}
+
+// ---- A host that hangs
+
+// It may only be slow, and a former primary may accept writes again. So it stays the first choice.
+void Hosts::note_silence(const Endpoint& endpoint) {
+  const MutexLock lock(mutex_);
+  silent_at_us_[endpoint.host] = monotonic_clock_us();
+}
+
+bool Hosts::has_been_silent(const Endpoint& endpoint) const {
+  const MutexLock lock(mutex_);
+  const auto found = silent_at_us_.find(endpoint.host);
+  return found != silent_at_us_.end() && endpoint.opened_at_us <= found->second;
 }
 
 // ---- One name for several servers

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,8 +27,14 @@ struct Endpoint {
   int64_t opened_at_us = 0;
   bool has_chosen_role = false;     // libpq has looked for the least role of the map that connected
   bool has_read_only_user = false;  // the user's own setting makes it read-only, not the server's
+  // It is MySQL's only host, and the address does not allow a replica.
+  bool stands_for_primary = false;
 
   bool is_chosen_primary() const { return is_chosen && role == HostRole::kWritable; }
+  // Whether each load of a map with these settings asks if the host accepts writes.
+  bool must_accept_writes(const Settings& settings) const {
+    return is_chosen_primary() || (stands_for_primary && settings.follows);
+  }
 };
 
 class Hosts {
@@ -53,6 +60,10 @@ class Hosts {
   // One name may lead to another server after a switchover. Loads then follow the newest writer.
   void note_writer(const Endpoint& endpoint);
   bool is_left_by_writer(const Endpoint& endpoint) const;
+
+  // A session has run into its deadline. The idle ones on its host would each do the same.
+  void note_silence(const Endpoint& endpoint);
+  bool has_been_silent(const Endpoint& endpoint) const;  // since that session was opened
 
  private:
   enum class Primary : uint8_t { kNeverMet, kKnown, kLost };
@@ -82,6 +93,7 @@ class Hosts {
   bool is_searching_ GUARDED_BY(mutex_) = false;
   std::string writer_server_ GUARDED_BY(mutex_);
   int64_t writer_moved_at_us_ GUARDED_BY(mutex_) = 0;
+  std::map<size_t, int64_t> silent_at_us_ GUARDED_BY(mutex_);  // by host
 };
 
 }  // namespace cobnut::store_program

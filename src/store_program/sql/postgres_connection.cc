@@ -390,6 +390,7 @@ MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {
                         {client_, POLLRDHUP, 0}};
     const int64_t left_ms = deadline_ms - monotonic_clock_ms();
     if (left_ms <= 0 || poll(watched, 2, left_ms) == 0) {
+      hosts_.note_silence(endpoint_);
       return unavailable("the database has not answered within " + to_text(settings_.timeout_ms) +
                          " ms");
     }

@@ -223,8 +223,10 @@ class SqlDriver final : public Driver {
 
   bool is_on_wrong_host() const {
     const Endpoint* endpoint = database_->endpoint();
-    return endpoint && (!hosts_.suits(settings_, *endpoint) ||
-                        (!maps_->wants_name && hosts_.is_left_by_writer(*endpoint)));
+    if (endpoint == nullptr) return false;
+    if (!hosts_.suits(settings_, *endpoint)) return true;
+    return !maps_->wants_name &&
+           (hosts_.is_left_by_writer(*endpoint) || hosts_.has_been_silent(*endpoint));
   }
 
   bool has_ended() const { return fence_ == Fence::kEnded || fence_ == Fence::kLost; }

@@ -79,11 +79,17 @@ Status add_mysql_hosts(Bytes hosts, MysqlAddress& address) {
 }
 
 Status add_mysql_option(Bytes option, MysqlAddress& address) {
+  constexpr Bytes kAndReplica = "&replica=yes";
+  address.may_be_replica = option == kAndReplica.substr(1) || option.ends_with(kAndReplica);
+  if (option == kAndReplica.substr(1)) return Ok{};
+  if (address.may_be_replica) option.remove_suffix(kAndReplica.size());
   address.has_tls = option == "tls=yes";
   if (option == "tls=yes" || option == "tls=no") return Ok{};
   const auto [name, path] = split_address(option, '=');
   if (name != "socket" || !path || path->find('&') != Bytes::npos) {
-    return Error{"the address may end with one of ?tls=yes, ?tls=no and ?socket=PATH"};
+    return Error{
+        "the address may end with one of ?tls=yes, ?tls=no and ?socket=PATH, "
+        "and then with replica=yes"};
   }
   constexpr size_t kPathBytesMax = sizeof(sockaddr_un::sun_path) - 1;
   if (!percent_decode(*path, address.socket) || !address.socket.starts_with('/') ||
@@ -117,6 +123,8 @@ Result<MysqlAddress> parse_mysql_address(Bytes text) {
   Status added = add_mysql_option(option.value_or("tls=yes"), address);
   if (added) added = add_mysql_hosts(hosts, address);
   RETURN_IF_ERROR(added);
+  if (address.may_be_replica && address.hosts.size() > 1)
+    return Error{"an address with replica=yes has only one host"};
   return address;
 }
 

@@ -1,5 +1,6 @@
 // Reads mysql://USER[:PASSWORD]@HOST[:PORT][,HOST[:PORT]]/DATABASE[?tls=no], and
-// mysql://USER[:PASSWORD]@/DATABASE?socket=PATH. No error repeats a part of the address. Pure.
+// mysql://USER[:PASSWORD]@/DATABASE?socket=PATH. Either may end with the option
+// replica=yes. No error repeats a part of the address. Pure.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +23,7 @@ struct MysqlAddress {
   std::vector<Host> hosts;  // at least one
   std::string socket;
   bool has_tls = true;
+  bool may_be_replica = false;  // A map may follow the only host while that is read-only.
 };
 
 Result<MysqlAddress> parse_mysql_address(Bytes text);

@@ -90,6 +90,7 @@ int MysqlConnection::wait_for_socket(int wanted) {
     if (poll(&socket, 1, left_ms) > 0) return wanted & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE);
   }
   is_overdue_ = true;
+  hosts_.note_silence(endpoint_);
   shutdown(socket.fd, SHUT_RDWR);  // a read of TLS does not heed MYSQL_WAIT_TIMEOUT
   return MYSQL_WAIT_TIMEOUT;
 }
@@ -128,7 +129,9 @@ MaybeFailure MysqlConnection::connect(size_t first, HostRole least) {
   const int share_ms =
       hosts == 1 ? settings_.timeout_ms : std::max(kHostTimeoutMsMin, settings_.timeout_ms / hosts);
   for (int i = 0; i < hosts; i++) {
-    endpoint_ = {.host = (first + i) % hosts, .opened_at_us = monotonic_clock_us()};
+    endpoint_ = {.host = (first + i) % hosts,
+                 .opened_at_us = monotonic_clock_us(),
+                 .stands_for_primary = hosts == 1 && !address_.may_be_replica};
     const MysqlAddress::Host& host = address_.hosts[endpoint_.host];
     MaybeFailure of_host = log_in(host, share_ms);
     if (!of_host) of_host = set_up_session();

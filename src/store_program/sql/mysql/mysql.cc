@@ -189,14 +189,15 @@ class Mysql final : public Database {
   MaybeFailure check_session(bool writes) {
     connection_.set_deadline(give_up_ms());
     if (auto failure = connection_.limit_statements(session_.table_wait_ms)) return failure;
-    const bool asks_role = connection_.endpoint().is_chosen_primary() && settings_.table.empty();
+    const Endpoint& endpoint = connection_.endpoint();
+    const bool asks_role = endpoint.must_accept_writes(settings_) &&
+                           (settings_.table.empty() || endpoint.role != HostRole::kWritable);
     if (!holds_name_ && !writes && !asks_role) return {};
     const std::string is_held = holds_name_ ? fence_.is_held_sql() : "1";
     if (auto failure = connection_.query("SELECT " + is_held + ", @@read_only"))
       return as_store_wide(*failure);
     if (connection_.cell(0) != "1") return name_is_lost();
-    const bool is_read_only =
-        connection_.is_on(1) || connection_.endpoint().role == HostRole::kStandby;
+    const bool is_read_only = connection_.is_on(1) || endpoint.role == HostRole::kStandby;
     if (auto moved = connection_.check_host(is_read_only)) return moved;
     return writes && is_read_only ? read_only() : MaybeFailure();
   }
@@ -237,7 +238,7 @@ class Mysql final : public Database {
   // Q2 and Q5. The optimizer might skip the condition after the user's own `load`. So without a
   // table, check_session() has asked.
   MaybeFailure check_after_read() {
-    if (!connection_.endpoint().is_chosen_primary() || settings_.table.empty())
+    if (!connection_.endpoint().must_accept_writes(settings_) || settings_.table.empty())
       return check_columns();
     const MaybeFailure failure = check_columns(kNoRowsIfWritable);
     return connection_.error().number == ER_DATA_OUT_OF_RANGE ? connection_.check_host(true)
