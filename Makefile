@@ -298,7 +298,7 @@ UPGRADES_OF_OUTBOXES = "stores released_log_sqlite released_dump_sqlite released
 UPGRADES_0.4.0 = $(UPGRADES_OF_SEARCH_BOX) "stores deleted_row_released_sqlite"
 UPGRADES_0.5.0 = $(UPGRADES_OF_SEARCH_BOX) $(UPGRADES_OF_OUTBOXES)
 UPGRADES_0.6.0 = $(UPGRADES_OF_OUTBOXES) "compaction disk_filled_by_old_release" "archive upgrade" "failover upgrade upgrade_to_a_secret" \
-  "stores half_upgraded_increments_postgres half_upgraded_increments_mysql"
+  "stores half_upgraded_increments_postgres half_upgraded_increments_mysql" "mirror half_upgraded"
 UPGRADE_FROM = $(or $(VERSION),$(shell tail -n 1 tools/releases.txt | cut -d ' ' -f 1))
 
 upgrades:       ## the last release, or VERSION=0.5.0, beside this server; then that release's own scenarios against this server

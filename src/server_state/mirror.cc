@@ -42,7 +42,9 @@ Mirror::Mark* Mirror::find_mark(const Key& key) {
 
 Mirror::Knowledge Mirror::knowledge_of(const Key& key, bool is_present) const {
   const Part& part = parts_[server_.shards.index_of(key.position)];
-  if (part.resets != resets()) return Knowledge::kUnknown;
+  const uint32_t slot = slot_of(key.position);
+  if (part.resets != resets() || !slots.is_trusted(slot, server_.cluster.slots.state(slot)))
+    return Knowledge::kUnknown;
   const auto marked = part.marks.empty() ? part.marks.end() : part.marks.find(key.bytes);
   if (marked != part.marks.end())
     return is_present ? marked->second.knowledge : Knowledge::kUnknown;
@@ -52,9 +54,7 @@ Mirror::Knowledge Mirror::knowledge_of(const Key& key, bool is_present) const {
 }
 
 bool Mirror::keeps(const Key& key) const {
-  return server_.stores.of_key(0, key.bytes) == &store_ &&
-         (!server_.cluster.shows_slots() ||
-          server_.cluster.slots.state(slot_of(key.position)) == SlotState::kServed);
+  return server_.stores.of_key(0, key.bytes) == &store_ && holds(slot_of(key.position));
 }
 
 bool Mirror::mark(const Key& key, Knowledge knowledge) {
@@ -63,10 +63,13 @@ bool Mirror::mark(const Key& key, Knowledge knowledge) {
 
 bool Mirror::distrust(const Key& key) { return add_mark(key, Knowledge::kUnknown); }
 
-// A key that waits in the queue needs no second place, since its load has not begun.
 bool Mirror::add_mark(const Key& key, Knowledge knowledge) {
-  if (!keeps(key)) return false;
-  if (find_mark(key) == nullptr && queue_bytes_.load() > kQueueBytesMax) {
+  return keeps(key) && queue_key(key, knowledge);
+}
+
+// A key that waits in the queue needs no second place, since its load has not begun.
+bool Mirror::queue_key(const Key& key, Knowledge knowledge) {
+  if (find_mark(key) == nullptr && is_queue_full()) {
     note_gap();
     return false;
   }
@@ -81,6 +84,7 @@ bool Mirror::add_mark(const Key& key, Knowledge knowledge) {
 }
 
 void Mirror::note_lost(const Key& key) {
+  if (!holds(slot_of(key.position))) return slots.note_removal(slot_of(key.position));
   if (!keeps(key)) return;
   if (!distrust(key)) return;  // That has made a gap.
   set_misleading(key, true);
@@ -147,7 +151,7 @@ void Mirror::reset() {
 // A part that sees the new `resets_` must also see the new `starts_`.
 void Mirror::start_over() {
   const MutexLock lock(mutex_);
-  if (settled() < last_lost_) add_gap();
+  if (settled() < std::max(last_lost_, last_arrival())) add_gap();
   starts_++;
   resets_++;
   queue_.clear();
@@ -214,7 +218,7 @@ bool Mirror::serves_queries() const {
 
 std::optional<int64_t> Mirror::as_of_ms(uint64_t role_epoch) const {
   const MutexLock lock(mutex_);
-  return settled() < last_lost_ ? std::nullopt : age_.as_of_ms(role_epoch);
+  return settled() < last_lost_ || awaits_scan_ ? std::nullopt : age_.as_of_ms(role_epoch);
 }
 
 MirrorAge Mirror::age() const {
@@ -227,6 +231,7 @@ bool Mirror::needs_passes() const {
 }
 
 void Mirror::note_followed(uint64_t role_epoch, int64_t as_of_ms) {
+  slots.confirm(as_of_ms);
   const MutexLock lock(mutex_);
   if (is_whole_now() && !age_.needs_passes(store_.freshness.max_stale_ms.load()))
     age_.advance(role_epoch, as_of_ms);
@@ -317,6 +322,8 @@ void Mirror::note_compared(size_t shard, uint64_t resets) {
 void Mirror::note_scanned(uint64_t resets, uint64_t gaps) {
   const MutexLock lock(mutex_);
   if (!is_scanned()) needed_ = marked();
+  if (std::exchange(awaits_scan_, false)) needed_ = last_lost_ = marked();
+  directory.finish_scan();
   scanned_gaps_.store(gaps);
   scanned_resets_.store(resets);
 }

@@ -17,8 +17,10 @@
 #include "base/mutex.h"
 #include "keyspace/mutation.h"
 #include "metrics/store_stats.h"
+#include "server_state/key_directory.h"
 #include "server_state/left_out_rows.h"
 #include "server_state/mirror_age.h"
+#include "server_state/mirror_slots.h"
 
 namespace cobnut {
 
@@ -42,7 +44,7 @@ class Mirror final : public MutationListener {
     kUnknown,
   };
   Knowledge knowledge_of(const Key& key, bool is_present) const;  // A shared lock suffices.
-  bool keeps(const Key& key) const;  // It belongs to this map, and to a slot that stays here.
+  bool keeps(const Key& key) const;  // It belongs to this map, and to a slot that it holds.
   // Queues the key for a load. False: the caller must drop it instead.
   bool mark(const Key& key, Knowledge knowledge);
   bool distrust(const Key& key);   // Marks it as unknown, even without a change stream.
@@ -94,6 +96,14 @@ class Mirror final : public MutationListener {
   std::optional<int64_t> undelivered_sync_us() const;
   void note_sync_delivered(int64_t began_us);  // A later one stays undelivered.
 
+  // -- in a cluster, slots come and go (F19, F20)
+  bool holds(uint32_t slot) const;
+  void change_slot(uint32_t slot, SlotState next);  // REQUIRES: all shards, and its former state
+  // The rows of all slots that it has taken are loaded when settled() reaches this number.
+  uint64_t last_arrival() const { return last_arrival_.load(); }
+  MirrorSlots slots;
+  KeyDirectory directory;
+
   // -- for the loader
   std::vector<std::string> next_keys(size_t count_max, uint64_t* last) const;
   void settle_up_to(uint64_t last);
@@ -138,6 +148,10 @@ class Mirror final : public MutationListener {
   Part& part_of(const Key& key);
   Mark* find_mark(const Key& key);
   bool add_mark(const Key& key, Knowledge knowledge);
+  bool queue_key(const Key& key, Knowledge knowledge);
+  bool is_queue_full() const { return queue_bytes_.load() > kQueueBytesMax; }
+  std::vector<std::string> keys_in_memory(uint32_t slot) const;
+  void load_slot(uint32_t slot);
   bool is_whole_now() const NEEDS(mutex_);
   void add_gap() NEEDS(mutex_);
   void note_flush();
@@ -158,16 +172,21 @@ class Mirror final : public MutationListener {
   std::atomic<uint64_t> gap_role_epoch_{UINT64_MAX};  // In this role, rows have gone missing.
   std::atomic<MirrorState> trouble_{MirrorState::kWhole};
   alignas(64) std::atomic<uint64_t> marked_{0};
-  std::atomic<uint64_t> settled_{0};
+  std::atomic<uint64_t> settled_{0}, last_arrival_{0};
   std::atomic<size_t> queue_bytes_{0};
 
   mutable Mutex mutex_;
   std::deque<std::string> queue_ GUARDED_BY(mutex_);
-  uint64_t needed_ GUARDED_BY(mutex_) = 0;     // It is not whole before so many keys are settled.
-  uint64_t last_lost_ GUARDED_BY(mutex_) = 0;  // It has no age before so many are.
+  uint64_t needed_ GUARDED_BY(mutex_) = 0;       // It is not whole before so many keys are settled.
+  uint64_t last_lost_ GUARDED_BY(mutex_) = 0;    // It has no age before so many are.
+  bool awaits_scan_ GUARDED_BY(mutex_) = false;  // The scan has yet to find keys of a new slot.
   MirrorAge age_ GUARDED_BY(mutex_);
   std::optional<int64_t> undelivered_sync_us_ GUARDED_BY(mutex_);
   std::string cause_ GUARDED_BY(mutex_), method_cause_ GUARDED_BY(mutex_);
 };
+
+// A tool is emptying this slot. If it is open, the mirrors load no more rows into it (F20). Returns
+// whether a mirror has held it until now. REQUIRES: its shard is held.
+bool give_up_mirrored_slot(const Server& server, uint32_t slot);
 
 }  // namespace cobnut

@@ -55,7 +55,8 @@ class MapStore final : public Store {
   }
   void wake() override {
     loader_.wake();
-    if (mirror_ && !mirror_->is_whole()) context_.mirror_thread.wake();
+    if (mirror_ && (!mirror_->is_whole() || mirror_->settled() < mirror_->last_arrival()))
+      context_.mirror_thread.wake();
     if (written_ != nullptr) written_->writer_wakes->wake();
   }
   std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }

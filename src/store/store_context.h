@@ -29,6 +29,13 @@ struct StoreContext {
   std::atomic<bool> has_stream{false};
   Worker loader_threads, follower_thread, mirror_thread;
 
+  // A master without slots follows a mirrored table too, to know the keys of its first slot (F19).
+  bool awaits_slots() const {
+    return store.mirror != nullptr && server.cluster.shows_slots() && server.lifecycle.has_data() &&
+           !server.replication.is_replica.load() && !server.cluster.is_down.load() &&
+           !server.has_slots();
+  }
+
   // Locks the shard and runs f(Shard&, MapNumber, Effects*). Returns false without running `f` if
   // the store is no longer in force, or is stopping.
   template <typename F>

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/errors.h"
 #include "cluster/key_migration/key_migrator.h"
+#include "cluster/key_migration/mirrored_slots.h"
 #include "cluster/key_migration/slot_control.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
@@ -21,6 +22,7 @@
 #include "rdb/codec.h"
 #include "rdb/format.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/mirror.h"
 #include "shard/sequencer.h"
 
 namespace cobnut {
@@ -77,6 +79,7 @@ class Transfer {
   KeyMigrationResult run() {
     if (!has_some()) return {false, error_};
     if (!await_stores() || !connect()) return {true, error_};
+    if (!migration_.copies) leave_rows_to_target();
     close_slots(true);
     // A script that began before the slots closed may still use any key (I23).
     sequencer().await_running_scripts();
@@ -129,6 +132,21 @@ class Transfer {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
     return true;
+  }
+
+  // The target answers further queries of mirrors for these slots. Those that run here get a moment
+  // to end, since they must begin again if they lose a row (F20).
+  void leave_rows_to_target() {
+    constexpr int64_t kQueriesMostMs = 1000;
+    if (!server_.cluster.shows_slots() || !server_.stores.follow_some()) return;
+    bool was_held = false;
+    for (const auto& [shard, keys] : wanted_) {
+      with_shard(server_, shard, [&, &keys = keys] {
+        for (const Key& key : keys)
+          was_held |= give_up_mirrored_slot(server_, slot_of(key.position));
+      });
+    }
+    if (was_held) await_mirror_queries(server_, monotonic_clock_ms() + kQueriesMostMs);
   }
 
   // Waits until the stores have all writes to these keys, because the target may write to a store

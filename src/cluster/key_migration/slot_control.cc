@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "cluster/key_migration/key_migrator.h"
+#include "cluster/key_migration/mirrored_slots.h"
 #include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/remove_key.h"
@@ -103,7 +104,8 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
   if (server.cluster.group != nullptr) return change_slots_of_member(server, changes);
   ShardSet changed(server.shards);
   std::bitset<kSlots> changed_slots;
-  bool loses = false, replica_set_loses = false, drops = false, moves = false;
+  bool loses = false, replica_set_loses = false, drops = false;
+  prepare_mirrors(server, changes);
   for (const SlotChange& change : changes) {
     const SlotState before = server.cluster.slots.state(change.slot);
     server.cluster.slots.set(change.slot, change.state);
@@ -115,14 +117,12 @@ void change_slots(Server& server, std::span<const SlotChange> changes, Effects* 
     changed_slots.set(change.slot);
     loses |= is_owned(before) && !is_owned(change.state);
     drops |= change.drops_keys;
-    moves |= before != change.state && change.state != SlotState::kElsewhere;
     replica_set_loses |= before != change.state && change.state == SlotState::kElsewhere;
     if (is_of_replica_set(before) != is_of_replica_set(change.state))
       reset(server.cluster.use[change.slot]);
     settle_keys(server, change, before, effects);
   }
   if (loses) count_lease_loss(server);
-  if (moves) server.stores.note_moving_slots();
   if (replica_set_loses) end_shard_channels(server);
   const int64_t until_us = monotonic_clock_us() + kFirstSliceUs;
   for (size_t i = 0; i < server.shards.size(); i++) {

@@ -11,6 +11,7 @@
 #include "command_api/arguments.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/flush_log.h"
+#include "server_state/mirror.h"
 #include "server_state/server.h"
 #include "server_state/slot_migrations.h"
 
@@ -182,6 +183,9 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   for (const Bytes name : unsent_absent_keys(cx, *slot)) {
     if (names.size() < static_cast<size_t>(*count)) names.emplace_back(name);
   }
+  // The tool will now hand the slot over, which a row that is loaded meanwhile would prevent.
+  if (names.empty() && *count > 0 && cx.server.cluster.slots.state(*slot) == SlotState::kMigrating)
+    give_up_mirrored_slot(cx.server, *slot);
   cx.reply.array(names.size());
   for (const Bytes name : names) cx.reply.bulk(name);
 }

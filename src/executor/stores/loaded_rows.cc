@@ -213,6 +213,7 @@ void report_row(Store& store, Shard& shard, const Key& key) {
   Mirror* const mirror = store.mirror;
   const bool is_present = mirror != nullptr && shard.keyspace.peek(0, key);
   if (mirror == nullptr) return void(drop_row(shard, key));
+  mirror->directory.add(slot_of(key.position), key.bytes);
   const auto knowledge =
       std::max(mirror->knowledge_of(key, is_present), Mirror::Knowledge::kReported);
   if (!mirror->mark(key, knowledge)) {

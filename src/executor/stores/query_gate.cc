@@ -30,7 +30,7 @@ QueryGate::~QueryGate() {
     task_.fail(not_whole(*store) + "keys have left memory during the query");
 }
 
-void QueryGate::pass(const std::vector<StorePointer>& stores) {
+void QueryGate::pass(const std::vector<StorePointer>& stores, NewSlots new_slots) {
   mirrors_.clear();
   for (const StorePointer& store : stores) {
     if (task_.server.replication.is_replica.load()) {
@@ -38,7 +38,7 @@ void QueryGate::pass(const std::vector<StorePointer>& stores) {
       continue;
     }
     await_open(*store);
-    if (store->mirror != nullptr) await_whole(store);
+    if (store->mirror != nullptr) await_whole(store, new_slots);
   }
 }
 
@@ -61,15 +61,17 @@ void QueryGate::await_open(Store& store) {
 }
 
 // It gives up well before the task's timeout, whose error would not tell the progress.
-void QueryGate::await_whole(const StorePointer& store) {
+void QueryGate::await_whole(const StorePointer& store, NewSlots new_slots) {
   constexpr int64_t kWholeMostMs = 2000;
   const Mirror& mirror = *store->mirror;
   const int64_t now_ms = monotonic_clock_ms();
   const int64_t until_ms = now_ms + std::min(kWholeMostMs, (task_.deadline_ms() - now_ms) / 2);
+  const uint64_t needed = new_slots == NewSlots::kAwaited ? mirror.last_arrival() : 0;
   while (task_.ok()) {
     const SignalPointer change = store->next_change();
     Passed passed{store, mirror.gaps(), mirror.losses()};
-    if (mirror.serves_queries()) return mirrors_.push_back(std::move(passed));
+    if (mirror.settled() >= needed && mirror.serves_queries())
+      return mirrors_.push_back(std::move(passed));
     if (!task_.may_yield() || monotonic_clock_ms() >= until_ms)
       return task_.fail(not_whole(*store) + progress_of(mirror.stats()));
     store->wake();

@@ -23,7 +23,10 @@ class QueryGate {
   QueryGate(const QueryGate&) = delete;
   QueryGate& operator=(const QueryGate&) = delete;
 
-  void pass(const std::vector<StorePointer>& stores);                  // or it fails the task
+  // Whether it also waits for the rows of the slots that this node has just taken (F19).
+  enum class NewSlots : uint8_t { kAwaited, kIgnored };
+  // It fails the task if it cannot pass.
+  void pass(const std::vector<StorePointer>& stores, NewSlots new_slots = NewSlots::kAwaited);
   bool has_lost_keys() const { return first_with_loss() != nullptr; }  // since the last pass()
   // A snapshot of an index has all keys. From now on a lost key matters only if the task misses it.
   void rely_on_snapshot() { has_snapshot_ = true; }
@@ -36,7 +39,7 @@ class QueryGate {
   };
 
   void await_open(Store& store);
-  void await_whole(const StorePointer& store);
+  void await_whole(const StorePointer& store, NewSlots new_slots);
   const Store* first_with_loss() const;
 
   Task& task_;

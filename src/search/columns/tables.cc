@@ -113,6 +113,18 @@ std::vector<TypedTable> tables_for(const Definition& definition, std::span<const
   return tables;
 }
 
+const Field* first_typed_field(const Definition& definition, Bytes prefix) {
+  const auto table = std::ranges::find(definition.tables, prefix, &TypedTable::prefix);
+  if (table == definition.tables.end()) return nullptr;
+  const auto found = std::ranges::find_if(definition.fields, [&](const Field& field) {
+    const TypedColumn* const column = column_named(*table, field.identifier);
+    if (column == nullptr) return false;
+    const bool is_plain_number = column->type.kind == kNumber && !column->type.is_array;
+    return column->key_pieces > 0 || (needs_conversion(field, column->type) && !is_plain_number);
+  });
+  return found == definition.fields.end() ? nullptr : &*found;
+}
+
 std::vector<std::string> unfillable_fields(const Definition& definition, const TypedTable& table,
                                            std::span<const TypedTable> all) {
   std::vector<std::string> warnings;

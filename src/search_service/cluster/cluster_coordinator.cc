@@ -15,6 +15,7 @@
 #include "search_service/cluster/masters.h"
 #include "search_service/cluster/mirrors.h"
 #include "search_service/cluster/own_answer.h"
+#include "search_service/cluster/slot_claims.h"
 #include "search_service/coordinator.h"
 #include "server_state/cluster.h"
 
@@ -83,8 +84,10 @@ Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
     const Status leveled = level_catalogs(NodeRequest::Kind::kMerge);
     return Error{leveled.ok() ? kCatalogsDiffer : leveled.error()};
   }
-  RETURN_IF_ERROR(masters_.check_coverage(*answers));
   if (request.is_query()) masters_.check_mirrors(*answers);
+  const Status covered = masters_.check_coverage(*answers);
+  if (!covered.ok() && request.is_query()) settle_claims(*answers, request);
+  RETURN_IF_ERROR(covered);
   return answers;
 }
 
@@ -149,6 +152,7 @@ bool is_dropped(IndexPointer index) {
 Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRequest request) {
   request.index = index->definition().name;
   request.field_count = index->definition().fields.size();
+  if (request.is_query()) request.hashes = {kKnowsTypes};
   const CarriedSyncs syncs(task_.server, index->definition());
   Result<Answers> answers = Answers();
   retry([&]() -> Status {

@@ -211,7 +211,18 @@ Status Masters::check_coverage(const Answers& answers) {
   return Ok{};
 }
 
+void Masters::check_types(const Answers& answers) {
+  const auto old =
+      std::ranges::find_if(answers, [](const NodeAnswer& answer) { return !mirrors_of(answer); });
+  if (old == answers.end()) return;
+  for (const NodeAnswer& answer : answers) {
+    if (const std::optional<std::string> field = typed_field_of(answer))
+      return task_.fail(ignored_type_error(*field, describe(*asked_[old - answers.begin()])));
+  }
+}
+
 void Masters::check_mirrors(const Answers& answers) {
+  check_types(answers);
   std::map<std::string, const NodeView*> mirrored;  // by the name of the map
   for (size_t i = 0; i < answers.size(); i++) {
     for (std::string& map : mirrors_of(answers[i]).value_or(std::vector<std::string>()))

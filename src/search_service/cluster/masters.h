@@ -30,11 +30,13 @@ class Masters {
   bool has_old_master() const { return has_old_master_; }
   // Whether the answers of the last ask() cover each slot once, with all its keys.
   Status check_coverage(const Answers& answers);
-  // Fails the task if only some masters of the last ask() have answered a query from a mirror.
+  // Fails the task if only some masters of the last ask() have answered a query from a mirror,
+  // or have known the types of its columns.
   void check_mirrors(const Answers& answers);
 
  private:
   Status choose_nodes();
+  void check_types(const Answers& answers);
   bool is_profiled(const NodeRequest& request) const;
   NodeAnswer answer_of_myself(const NodeRequest& request, size_t place);
   NodeAnswer answer_of_other(const NodeRequest& request, size_t place, Bytes message);

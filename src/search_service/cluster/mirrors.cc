@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "search/columns/tables.h"
 #include "search_service/covered_stores.h"
 #include "search_service/search_task.h"
 #include "server_state/mirror.h"
@@ -69,20 +70,38 @@ void follow_syncs(SearchTask& task, const NodeRequest& query) {
   }
 }
 
-// The count tells a master without mirrors from one that says nothing.
-void add_mirrors(NodeAnswer& answer, const std::vector<StorePointer>& covered) {
+// The count tells a master without mirrors from one that says nothing. The field follows the maps.
+void add_mirrors(SearchTask& task, const NodeRequest& query, const search::Definition& definition,
+                 const std::vector<StorePointer>& covered, NodeAnswer& answer) {
+  const search::Field* typed = nullptr;
   for (const StorePointer& store : covered) {
-    if (store->mirror != nullptr) answer.entries.emplace_back(store->name, "");
+    if (store->mirror == nullptr) continue;
+    answer.entries.emplace_back(store->name, "");
+    if (typed == nullptr) typed = search::first_typed_field(definition, prefix_of_map(store->name));
   }
   answer.hashes = {answer.entries.size()};
+  if (typed == nullptr) return;
+  answer.entries.emplace_back(typed->name, "");
+  if (query.hashes.empty()) task.fail(ignored_type_error(typed->name, "the node that you asked"));
 }
 
 std::optional<std::vector<std::string>> mirrors_of(const NodeAnswer& answer) {
   if (answer.hashes.empty()) return std::nullopt;
   std::vector<std::string> names;
-  names.reserve(answer.entries.size());
-  for (const EncodedEntry& entry : answer.entries) names.push_back(entry.first);
+  for (const EncodedEntry& entry : answer.entries) {
+    if (names.size() < answer.hashes[0]) names.push_back(entry.first);
+  }
   return names;
+}
+
+std::optional<std::string> typed_field_of(const NodeAnswer& answer) {
+  if (answer.hashes.empty() || answer.hashes[0] >= answer.entries.size()) return std::nullopt;
+  return answer.entries[answer.hashes[0]].first;
+}
+
+std::string ignored_type_error(Bytes field, Bytes old_node) {
+  return "ERR the field '" + printable(field, 100) + "' needs the type of its column, which " +
+         std::string(old_node) + " ignores: upgrade it to a version after 0.6.0";
 }
 
 }  // namespace cobnut::search_service

@@ -6,6 +6,7 @@
 #include "base/stable_hash.h"
 #include "search/aggregate/aggregate_plan.h"
 #include "search_service/cluster/mirrors.h"
+#include "search_service/cluster/slot_claims.h"
 #include "search_service/coordinator.h"
 #include "search_service/covered_stores.h"
 #include "search_service/index_view.h"
@@ -15,26 +16,6 @@
 
 namespace cobnut::search_service {
 namespace {
-
-// Names the slots and targets in the answer. Returns the slots whose keys count.
-search::Slots note_slots(const ClusterState& state, NodeAnswer& answer) {
-  search::Slots counted;
-  for (uint32_t first = 0, end = 0; first < kSlots; first = end) {
-    const SlotState run = state.slots.state(end++);
-    while (end < kSlots && state.slots.state(end) == run) end++;
-    if (is_owned(run))
-      answer.slots.push_back({static_cast<uint16_t>(first), static_cast<uint16_t>(end - 1)});
-    if (is_owned(run) || run == SlotState::kImporting)
-      counted |= ~search::Slots() >> (kSlots - (end - first)) << first;
-  }
-  const std::shared_ptr<const ClusterView> view = state.cluster->view();
-  for (const OpenSlot& open : view->open_slots) {
-    const std::string& node = view->nodes[open.node].id;
-    if (!open.is_importing && std::ranges::count(answer.targets, node) == 0)
-      answer.targets.push_back(node);
-  }
-  return counted;
-}
 
 bool has_fields_of(const NodeRequest& request, const search::Definition& definition) {
   using enum search::FieldType;
@@ -57,6 +38,12 @@ IndexPointer asked_index(SearchTask& task, const IndexSet& index_set, const Node
   }
   task.fail("ERR a master lacks the index or one of its fields: see its log");
   return nullptr;
+}
+
+// The first types of a mirror supersede its index, perhaps while the query waits.
+IndexPointer newest_of(IndexPointer index) {
+  while (index->lifecycle() == LiveIndex::Lifecycle::kSuperseded) index = index->successor();
+  return index;
 }
 
 bool require_replicas_with(SearchTask& task, FeatureSet features) {
@@ -161,18 +148,21 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
     const IndexView waited(task, index);
   }
   QueryGate gate(task);  // The same holds while a mirror is not whole.
+  std::vector<StorePointer> stores;
   if (task.ok() && index != nullptr && request.is_query()) {
-    const std::vector<StorePointer> stores = covered_stores(task.server, index->definition());
-    gate.pass(stores);
-    add_mirrors(answer, stores);
+    stores = covered_stores(task.server, index->definition());
+    gate.pass(stores, QueryGate::NewSlots::kIgnored);  // IndexView waits for those that it counts.
+    add_mirrors(task, request, newest_of(index)->definition(), stores, answer);
   }
   gate.rely_on_snapshot();
   if (!task.admit()) return answer;
 
-  const uint32_t key_losses = state.key_losses.load();
+  SlotClaims claims(task, stores);
+  const search::Slots& slots =
+      claims.claim(request, index != nullptr ? &index->definition() : nullptr, answer);
   const std::optional<NodeRequest> completed = with_own_synonyms(request, *index_set);
-  carry_out(task, completed ? *completed : request, index, note_slots(state, answer), answer);
-  if (state.key_losses.load() != key_losses) answer.slots.clear();
+  carry_out(task, completed ? *completed : request, index, slots, answer);
+  if (claims.has_lost_keys()) answer.slots.clear();
   if (task.may_yield() && state.is_down.load()) task.fail(std::string(err::kClusterDown));
   return answer;
 }

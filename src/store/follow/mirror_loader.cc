@@ -16,15 +16,6 @@ namespace {
 constexpr size_t kMirrorBatchKeysMax = 1000, kMirrorBatchBytes = 1 << 20;
 constexpr int64_t kMirrorSleepMs = 50, kMirrorRetryMs = 250, kMirrorLogEveryMs = 10'000;
 
-std::optional<uint32_t> first_open_slot(const Server& server) {
-  if (!server.cluster.shows_slots()) return std::nullopt;
-  for (uint32_t slot = 0; slot < kSlots; slot++) {
-    const SlotState state = server.cluster.slots.state(slot);
-    if (state == SlotState::kMigrating || state == SlotState::kImporting) return slot;
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 void MirrorLoader::run() {
@@ -69,9 +60,12 @@ bool MirrorLoader::work(int64_t now_ms) {
   return has_filled;
 }
 
+// A master without slots takes nothing over. It only scans, since it keeps no key.
 bool MirrorLoader::may_load(int64_t now_ms) const {
-  return context_.store.is_open(role_epoch_, now_ms) && mirror_.has_stream() &&
-         server_.leads(now_ms) && loader_.may_ask();
+  if (!mirror_.has_stream() || !loader_.may_ask()) return false;
+  if (server_.leads(now_ms)) return context_.store.is_open(role_epoch_, now_ms);
+  return context_.awaits_slots() && context_.store.freshness.is_fresh(role_epoch_, now_ms) &&
+         mirror_.settled() == mirror_.marked();
 }
 
 // Repeated passes take at most half of the time, and a tenth if they cannot keep the bound anyway.
@@ -79,7 +73,10 @@ bool MirrorLoader::is_pass_due(int64_t now_ms) const {
   constexpr int64_t kUnfitPassesPerPause = 9;
   const MirrorAge age = mirror_.age();
   const bool was_reset = pass_.resets != resets_;
-  if (age.method == MirrorMethod::kFollow) return was_reset;
+  const bool lacks_directory =
+      server_.cluster.shows_slots() &&
+      mirror_.directory.state(role_epoch_) == KeyDirectory::State::kMissing;
+  if (age.method == MirrorMethod::kFollow) return was_reset || lacks_directory;
   const int64_t max_stale_ms = context_.store.freshness.max_stale_ms.load();
   const int64_t work_ms = pass_.work_us / 1000, paused_ms = now_ms - pass_.scanned_ms;
   if (was_reset && age.method == MirrorMethod::kCompare) return true;
@@ -226,13 +223,8 @@ void MirrorLoader::compare_segment(Shard& shard, MapNumber map) {
 
 // Reads one page of the table's keys, and marks those that memory lacks.
 bool MirrorLoader::scan() {
-  // MIGRATE must be able to empty a slot, so no scan begins while one is migrating or importing.
   if (scan_.cursor == "0") {
-    if (const std::optional<uint32_t> slot = first_open_slot(server_)) {
-      postpone_scan(MirrorState::kWaiting,
-                    "slot " + std::to_string(*slot) + " is migrating key by key");
-      return false;
-    }
+    if (server_.cluster.shows_slots()) mirror_.directory.begin_scan(role_epoch_);
     scan_.keyless = {};
     mirror_.scanned_rows.store(0);
   }
@@ -245,6 +237,7 @@ bool MirrorLoader::scan() {
   }
   if (failed_.keys.empty()) mirror_.set_trouble(MirrorState::kWhole, {});
   const auto mark_if_absent = [this](Shard& shard, const Key& key) {
+    mirror_.directory.add(slot_of(key.position), key.bytes);
     if (shard.keyspace.reader(0).find(key) == nullptr) mirror_.distrust(key);
   };
   if (!for_each_locked(context_, sorted_keys(names), mark_if_absent)) return false;

@@ -159,7 +159,7 @@ bool StoreFollower::round() {
   if (std::exchange(max_stale_ms_, max_stale_ms) != max_stale_ms)
     want_reset("max-stale has changed");
 
-  const bool leads = server_.leads(monotonic_clock_ms());
+  const bool leads = server_.leads(monotonic_clock_ms()) || context_.awaits_slots();
   if (leads && reset_cause_.empty() && drops_.empty() && !awaits_mirror()) read_stream();
   if (leads && reset_cause_.empty() && drop_keys()) extend_freshness();
   look_for_reset();
