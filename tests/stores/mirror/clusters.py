@@ -3,10 +3,9 @@ import itertools
 import signal
 from typing import Any
 
-from tests.harness import HOST, until
+from tests.harness import until
 from tests.harness.fixtures.stores import MAP, StoreNode, map_of
 from tests.harness.resp import is_error
-from tests.harness.slots import slot_of
 from tests.harness.stores import signalled, store_programs
 
 from .column_types import EVENTS, ask, create_index, load_all, sync
@@ -69,23 +68,6 @@ def test_cluster_sync(fixture: MirrorFixture) -> None:
     assert ask(one, *search("@price:[7 7]")) == [ROWS]
 
 
-def test_open_slot(fixture: MirrorFixture) -> None:
-    """while a slot migrates key by key, the error of a query names it and the master; afterwards no row is missing"""
-    one, other = two_mirrors(fixture)
-    slot = max(slot_of(f"m:{row}") for row in range(1, ROWS + 1))
-    ending = f"slot {slot} is migrating key by key (on the master {other.address})"
-    other.order("CLUSTER", "SETSLOT", slot, "MIGRATING", one.id)
-    for query in (search, aggregation):
-        await_error(one, [*query("*"), "TIMEOUT", 1000], ending)
-    one.order("CLUSTER", "SETSLOT", slot, "IMPORTING", other.id)
-    other.order("MIGRATE", HOST, one.port, "", 0, 60_000, "KEYS", *other.ask("CLUSTER", "GETKEYSINSLOT", slot, 100))
-    assert is_error(reply := one.ask(*search("*"), "TIMEOUT", 1000), NOT_WHOLE, "Timeout"), reply
-    for node in (one, other):
-        node.order("CLUSTER", "SETSLOT", slot, "NODE", one.id)
-    fixture.settle()
-    fixture.judge()
-
-
 def await_mismatch(mirror: StoreNode, cache: StoreNode) -> None:
     ending = f"the master {mirror.address} mirrors it, but the master {cache.address} does not"
     for node, query in itertools.product((mirror, cache), (search, aggregation)):
@@ -111,6 +93,25 @@ def events_table(fixture: MirrorFixture) -> str:
     database = fixture.database("postgres")
     database.sql(EVENTS)
     return f"{database.source} table t"
+
+
+def test_half_upgraded(fixture: MirrorFixture) -> None:
+    """beside a master of 0.6.0, an index that needs the types of columns fails at each node, and any other works"""
+    fixture.programs = [fixture.binary, fixture.release(has_stores=True)]
+    database = fixture.database("postgres")
+    database.sql(f"""{EVENTS} ALTER TABLE t ADD is_even boolean, ADD price int, ADD name text;
+                     UPDATE t SET is_even = id % 2 = 0, price = id, name = 'row'""")
+    new, old = two_masters(fixture, f"{database.source} table t")
+    create_index(new, "price NUMERIC name TAG at TEXT", "plain")
+    for node in (new, old):
+        assert ask(node, "FT.SEARCH", "plain", "@price:[1 +inf] @name:{row}", "LIMIT", 0, 0) == [EVENT_ROWS]
+    for field, kind in (("at", "NUMERIC"), ("tags", "TAG"), ("is_even", "TAG"), ("id", "NUMERIC")):
+        create_index(new, f"price NUMERIC {field} {kind}", field)
+        for node, culprit in ((new, f"the master {old.address}"), (old, "the node that you asked")):
+            for query in (search, aggregation):
+                command, _, *rest = query("*")
+                reply = node.ask(command, field, *rest)
+                assert is_error(reply, f"ERR the field '{field}' needs the type of its column, which {culprit} "), reply
 
 
 def test_drop_index_of_mirror(fixture: MirrorFixture) -> None:

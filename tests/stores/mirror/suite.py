@@ -8,16 +8,18 @@ import random
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import ages, clusters, column_types, joins, limits, rules, trials, views
+from . import ages, clusters, column_types, joins, limits, outages, resharding, rules, trials, views
 from .fixture import MirrorFixture
 
-SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, clusters, joins, column_types, views), jobs=3,
-              options="--seed 1", seconds=25, long_options="--seconds 60")
+SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, outages, clusters, resharding, joins, column_types,
+                                views), jobs=3, options="--seed 1", seconds=25, long_options="--seconds 60")
 
 
 def main() -> int:
     runner = Runner(SUITE)
     runner.add_argument("--seconds", type=int, default=0, help="of random events in each trial; default: none")
     runner.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="default: random")
+    runner.add_old_binary("the release 0.6.0, for half_upgraded")
     given = runner.parse()
-    return runner.run(runner.cases(functools.partial(MirrorFixture, seed=given.seed, seconds=given.seconds)))
+    return runner.run(runner.cases(functools.partial(MirrorFixture, seed=given.seed, seconds=given.seconds,
+                                                     old_binary=given.old_binary)))

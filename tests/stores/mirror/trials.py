@@ -117,7 +117,6 @@ def test_query_during_migration(fixture: MirrorFixture) -> None:
     assert answered(lambda: answer(source.ask(*COUNT.split()))) == [1]
     source.order("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target.id)
     waiting = [fixture.begin(node, COUNT) for node in (source, target)]
-    source.await_store(mirror="waiting")
     key_by_key(fixture, source, target)
     for client in waiting:
         with contextlib.suppress(Refused):
