@@ -25,7 +25,10 @@ void BlockedClients::block(Session& session) {
   blocked_.add(session.client.id, session, session.blocked->until_ms);
 }
 
+// A WAITAOF that has timed out must not end the client's next wait.
 void BlockedClients::unblock(Session& session) {
+  if (session.blocked->keys == nullptr)
+    std::erase_if(fsync_waiters_, [&](const auto& info) { return info->session == &session; });
   session.info().blocked.free();
   server_.clients.count_blocked(-1);
   session.unblock();

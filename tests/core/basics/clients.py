@@ -26,6 +26,20 @@ def test_atomic_transfers(fixture: Fixture) -> None:
         assert server.ask("MGET", "a", "b") == [b"-1600", b"1600"]
 
 
+def test_wait_after_waitaof(fixture: Fixture) -> None:
+    """a WAITAOF that has timed out does not end the next wait of its client"""
+    with fixture.running(["--appendonly", "yes", "--appendfsync", "always"]) as server:
+        client = fixture.connect(server)
+        for wait, write, reply in (("BLPOP jobs 0", "RPUSH jobs job", "[jobs job]"),
+                                   ("BZPOPMIN due 0", "ZADD due 1 job", "[due job 1]")):
+            client.call("WAITAOF", 1, 1, 1)
+            client.send_requests(lines(wait))
+            until("the client waits", lambda: server.info("clients")["blocked_clients"] == "1" or client.has_input())
+            server.order("SET", "synced", 1)
+            server.ask(*write.split())
+            assert as_text(client.read()) == reply
+
+
 @smoke
 def test_watch(fixture: Fixture) -> None:
     """a transaction runs only if nobody has changed its watched key"""
