@@ -11,6 +11,7 @@ import urllib.parse
 from collections.abc import Iterator, Sequence
 
 from tests.harness import Client, until
+from tests.harness.background import in_background
 from tests.harness.chromium import Chromium
 from tests.harness.fixtures.http import HTML_KEY, HttpFixture, Observed
 
@@ -45,15 +46,8 @@ def shop(client: Client, stopped: threading.Event) -> None:
 
 @contextlib.contextmanager
 def under_load(server: Observed) -> Iterator[None]:
-    stopped = threading.Event()
-    with server.connect() as client:
-        thread = threading.Thread(target=shop, args=(client, stopped))
-        thread.start()
-        try:
-            yield
-        finally:
-            stopped.set()
-            thread.join()
+    with server.connect() as client, in_background(lambda stopped: shop(client, stopped)):
+        yield
 
 
 class Page:

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.harness import HOST, free_port, until
+from tests.harness.background import in_background
 from tests.harness.slots import SLOTS
 
 from ..clients import load
@@ -85,21 +86,15 @@ class Tab:
 @contextlib.contextmanager
 def console_open(port: int) -> Iterator[None]:
     """Polls the scan for big keys once a second. A scan that has ended begins again."""
-    closed, tab = threading.Event(), Tab(port)
+    tab = Tab(port)
 
-    def keep_asking() -> None:
+    def keep_asking(closed: threading.Event) -> None:
         while not closed.is_set():
             tab.refresh("keys", ["keys.json?start"])
             closed.wait(1)
 
-    thread = threading.Thread(target=keep_asking)
-    thread.start()
-    try:
+    with contextlib.closing(tab.connection), in_background(keep_asking):
         yield
-    finally:
-        closed.set()
-        thread.join()
-        tab.connection.close()
 
 
 def console_cpu_ns(server: Metered) -> int:
