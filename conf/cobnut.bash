@@ -56,6 +56,7 @@ _cobnut_flags="
   --threads
   --shards
   --busy-poll-us
+  --gather-clients
   --server-cpulist
   --server_cpulist
   --bio-cpulist
@@ -437,6 +438,7 @@ _cobnut() {
     --threads) words="0" ;;
     --shards) words="0" ;;
     --busy-poll-us) words="0" ;;
+    --gather-clients) words="auto always never" ;;
     --search-threads) words="0" ;;
     --search-timeout) words="30000" ;;
     --search-default-dialect) words="1" ;;

@@ -36,6 +36,20 @@ ShortConnections Clients::take_short_connections() {
   return std::exchange(short_connections_, {});
 }
 
+void Clients::pin(ClientInfo& info) {
+  MutexLock guard(mutex_);
+  info.is_pinned.store(true);
+}
+
+bool Clients::move(ClientInfo& info, Mailbox& loop, HomeLoop& home, std::function<void()> arrival) {
+  MutexLock guard(mutex_);
+  if (info.is_pinned.load()) return false;
+  info.home = &home;
+  std::atomic_ref(info.loop).store(&loop);
+  loop.post_call(std::move(arrival));
+  return true;
+}
+
 void Clients::set_name(ClientInfo& info, std::string name) {
   MutexLock guard(mutex_);
   info.name = name.empty() ? nullptr : std::make_unique<std::string>(std::move(name));

@@ -42,11 +42,16 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   bool local : 1 = true;           // the client connects from this machine
   bool wants_master : 1 = false;   // it has come by master-port
   bool needs_no_login : 1 = true;  // the user `default` was open when the client connected
+  // A connection to another server belongs to the replication thread, and has no loop.
+  enum class Peer : uint8_t { kNone, kReplica, kMaster };
+  Peer peer : 2 = Peer::kNone;
   // The client's loop writes these later too. They stand here to fill the padding.
   std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT
   std::atomic<bool> imports{false};          // CLIENT IMPORT-SOURCE
   // Invalidations go to this connection, for itself or by REDIRECT. Tracking writes it.
   std::atomic<bool> gets_invalidations{false};
+  // A client may move to another loop between two commands, unless it is pinned. So code that is
+  // no part of its command, and runs on another thread, asks present_loop().
   Mailbox* loop = nullptr;
   HomeLoop* home = nullptr;  // nullptr: it has none (tests)
 
@@ -86,9 +91,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   static constexpr uint8_t kInvalidated = 8;                 // tracking.h
   std::atomic<uint8_t> alerts{0};
 
-  // Fixed. A connection to another server belongs to the replication thread, and has no loop.
-  enum class Peer : uint8_t { kNone, kReplica, kMaster };
-  Peer peer = Peer::kNone;
+  std::atomic<bool> is_pinned{false};  // Clients::pin() sets it.
 
   // CLIENT TRACKING: the client that is told instead; 0: none; -1: not tracked
   std::atomic<int64_t> redirect{-1};
@@ -104,6 +107,7 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   // The client's loop: see Session::keep_pushes(). At most 64 KiB, the rest does not wait.
   std::unique_ptr<std::string> kept_pushes;
 
+  Mailbox* present_loop() { return std::atomic_ref(loop).load(); }
   void kill() { alerts.fetch_or(kKilled); }  // it runs nothing more
   bool is_killed() const { return (alerts.load() & kKilled) != 0; }
   void dismiss() { alerts.fetch_or(kDismissed); }  // the same, but it gets the replies it is owed
@@ -125,6 +129,12 @@ class Clients {
   void count_blocked(int64_t change) { blocked_.fetch_add(change, std::memory_order_relaxed); }
   int64_t blocked() const { return blocked_.load(std::memory_order_relaxed); }
   size_t count() const { return count_.load(std::memory_order_relaxed); }  // without other servers
+
+  // The client stays on its loop for good, so any thread may post messages for its session there.
+  void pin(ClientInfo& info);
+  // Gives the client to another loop, and posts `arrival` to that loop ahead of any message for the
+  // client. Returns false if it is pinned. REQUIRES: the client's loop calls it.
+  bool move(ClientInfo& info, Mailbox& loop, HomeLoop& home, std::function<void()> arrival);
 
   void set_name(ClientInfo& info, std::string name);
   std::string name(const ClientInfo& info);

@@ -17,13 +17,9 @@ constexpr uint64_t kDatabasesLimit = 4096;    // kTablesMax of keyspace/table/ta
 constexpr uint64_t kKeepaliveMax = 32767;     // seconds; Linux's limit (tcp(7), TCP_KEEPIDLE)
 constexpr uint64_t kBusyPollMax = 1'000'000;  // microseconds
 
+constexpr std::array<Bytes, 3> kGatherClients = {"auto", "always", "never"};
 constexpr std::array<Bytes, 2> kScriptKeys = {"all", "declared"};
-constexpr std::array<Bytes, 5> kLogLevels = {"debug", "verbose", "notice", "warning", "nothing"};
-constexpr std::array<Bytes, 3> kLogFormats = {"legacy", "logfmt", "json"};
-constexpr std::array<Bytes, 3> kLogTimes = {"legacy", "iso8601", "milliseconds"};
 constexpr std::array<Bytes, 3> kSupervised = {"no", "auto", "systemd"};
-constexpr std::array<Bytes, 9> kFacilities = {"user",   "local0", "local1", "local2", "local3",
-                                              "local4", "local5", "local6", "local7"};
 constexpr std::array<Bytes, 3> kAccess = {"no", "local", "yes"};
 constexpr std::array<Bytes, 2> kAllocators = {"pooled", "standard"};
 constexpr std::array<Bytes, 10> kPolicies = {
@@ -163,6 +159,14 @@ const Option kTable[] = {
      .runtime = Runtime::kLocal,
      .doc = "Microseconds that a thread polls before it sleeps, which trades CPU time for latency. "
             "Use 20 to 50 on dedicated cores, and 0 elsewhere."},
+    {.table = "threads",
+     .name = "gather-clients",
+     .field = enum_field<&Options::gather_clients>(),
+     .names = kGatherClients,
+     .runtime = Runtime::kLocal,
+     .ours = true,
+     .doc = "When one thread serves all active clients, which saves CPU time. With auto, it does "
+            "so while writes wait for backups, and one thread is enough for them."},
     {.table = "threads",
      .name = "server-cpulist",
      .field = &Options::server_cpulist,
@@ -538,56 +542,6 @@ const Option kTable[] = {
      .is_multi_arg = true,
      .check = check_hostnames,
      .doc = "Host names by which a browser may open the console, other than localhost."},
-    // -- log
-    {.table = "log",
-     .name = "loglevel",
-     .field = enum_field<&Options::loglevel>(),
-     .names = kLogLevels,
-     .runtime = Runtime::kLocal,
-     .doc = "The least important messages that are logged."},
-    {.table = "log",
-     .name = "log-format",
-     .field = enum_field<&Options::log_format>(),
-     .names = kLogFormats,
-     .runtime = Runtime::kLocal,
-     .second_table = "redis",
-     .doc = "Lines of the server log are plain text (legacy), key=value pairs or JSON objects."},
-    {.table = "log",
-     .name = "log-timestamp-format",
-     .field = enum_field<&Options::log_timestamp_format>(),
-     .names = kLogTimes,
-     .runtime = Runtime::kLocal,
-     .second_table = "redis",
-     .doc = "Times in the server log are local (legacy), local with their offset, or Unix time."},
-    {.table = "log",
-     .name = "crash-log-enabled",
-     .field = &Options::crash_log_enabled,
-     .runtime = Runtime::kLocal,
-     .second_table = "redis",
-     .doc = "Log a report with a stack trace when the server crashes. It holds no user data."},
-    {.table = "log",
-     .name = "hide-user-data-from-log",
-     .field = &Options::hide_user_data_from_log,
-     .runtime = Runtime::kShared,
-     .second_table = "redis",
-     .doc = "Leave keys, and errors of stores that may quote values, out of the server log."},
-    {.table = "log",
-     .name = "logfile",
-     .field = &Options::logfile,
-     .doc = "File that the server log is appended to; empty: standard output. SIGHUP reopens it."},
-    {.table = "log",
-     .name = "syslog-enabled",
-     .field = &Options::syslog_enabled,
-     .doc = "Send the server log to syslog too."},
-    {.table = "log",
-     .name = "syslog-ident",
-     .field = &Options::syslog_ident,
-     .doc = "The program's name in syslog."},
-    {.table = "log",
-     .name = "syslog-facility",
-     .field = &Options::syslog_facility,
-     .names = kFacilities,
-     .doc = "The facility of syslog."},
 };
 
 }  // namespace

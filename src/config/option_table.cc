@@ -46,7 +46,7 @@ std::span<const Option> option_table() {
   static const std::vector<Option> table = [] {
     std::vector<Option> all;
     for (const std::span<const Option> rows :
-         {effective_rows(), persistence_rows(), archive_rows(), backup_rows()})
+         {effective_rows(), log_rows(), persistence_rows(), archive_rows(), backup_rows()})
       all.insert(all.end(), rows.begin(), rows.end());
     all.insert(std::ranges::find(all, "memory", &Option::table), type_rows().begin(),
                type_rows().end());

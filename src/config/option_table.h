@@ -115,6 +115,7 @@ const Option* find_option(Bytes name);   // by redis.conf name, any case; nullpt
 // The rows that have an effect, and the other ones of Redis and Valkey. option_table() is all of
 // them. It gives those about users, replication, clusters and TLS the table of their topic.
 std::span<const Option> effective_rows();
+std::span<const Option> log_rows();
 std::span<const Option> type_rows();
 std::span<const Option> tier_rows();
 std::span<const Option> persistence_rows();

@@ -21,6 +21,7 @@ enum class LogCorrupt : int { kStop, kCut, kSkip };
 enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
 enum class EndpointType : int { kIp, kHostname, kUnknown };
 enum class Supervised : int { kNo, kAuto, kSystemd };
+enum class GatherClients : int { kAuto, kAlways, kNever };
 enum class ScriptKeys : int { kAll, kDeclared };
 enum class BloomKind : int { kRedis, kValkey };
 enum class NewChannels : int { kAll, kNone };
@@ -90,6 +91,7 @@ struct Options {
   int64_t threads = 0;  // 0: what the CPU affinity and the cgroup allow
   int64_t shards = 0;   // 0: by the threads and maxmemory (shard_count.h)
   int64_t busy_poll_us = 0;
+  GatherClients gather_clients = GatherClients::kAuto;
   std::string server_cpulist;  // empty: the inherited CPU affinity
   std::string bio_cpulist, bgsave_cpulist, aof_rewrite_cpulist;  // empty: as server_cpulist
   // search

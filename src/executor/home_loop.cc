@@ -56,8 +56,16 @@ void HomeLoop::forget(Session& session) {
   server.tracking.stop(session);
 }
 
+void HomeLoop::release(Session& session) {
+  requests.forget(session);
+  session.requests_taken = 0;
+  gate.forget(session);
+  if (session.state() == Session::State::kAwaitsLog) session.disk_caught_up();
+}
+
+// A client that is blocked does not move, so `home` is read after the claim.
 bool wake_client(ClientInfo& info, UnblockReason how) {
-  if (info.home == nullptr || !info.blocked.claim(info.blocked.current())) return false;
+  if (info.present_loop() == nullptr || !info.blocked.claim(info.blocked.current())) return false;
   info.home->blocked.post_wake(info.id, how);
   return true;
 }

@@ -48,6 +48,9 @@ struct HomeLoop {
   // Removes all references to a session that is about to be destroyed.
   // REQUIRES: its state is neither kDeferred nor kBlocked.
   void forget(Session& session);
+  // Removes all references to a session that moves to another loop. The gate of that loop must
+  // judge its output anew. REQUIRES: the turn has ended, and its state is kIdle or kAwaitsLog.
+  void release(Session& session);
 
   Server& server;
   const size_t index;  // this loop's index in Server::loops

@@ -68,6 +68,7 @@ bool Stream::open(Loop& loop, ConnectedSocket socket) {
     uv(handle_)->data = new TlsStream(*this, loop.tls_scheduler(), std::move(socket.tls));
   fd_ = socket.fd;
   reading_ = true;
+  closing_ = is_paused_ = false;
   poll();
   return true;
 }

@@ -51,7 +51,7 @@ class Stream {
   Stream& operator=(const Stream&) = delete;
 
   // Takes the socket and starts reading. False: the socket cannot be polled, and is closed. Then no
-  // callback follows, and no other function may be called.
+  // callback follows, and no other function may be called. After on_closed() it may open again.
   bool open(Loop& loop, ConnectedSocket socket);
   // Writes without blocking. Returns the bytes written, which may be 0, or -1 with an errno in
   // *error. With TLS, the next call must begin with the bytes that were not written.

@@ -57,6 +57,7 @@
 #include "main/start_files.h"
 #include "main/stop_command.h"
 #include "memory/size_classes.h"
+#include "net/gathering/load_watch.h"
 #include "net/loop_thread.h"
 #include "persist/snapshot/warm_snapshot.h"
 #include "script/function_store.h"
@@ -411,8 +412,9 @@ std::vector<std::unique_ptr<LoopThread>> make_loops(Server& server, size_t count
   loops[0]->work_watch().add(  // for trim_interpreters()
       [] { return script_store().generation() + function_store().generation(); });
   server.kick = [](ClientInfo& client) {  // the replication thread looks by itself
-    if (client.loop != nullptr) static_cast<LoopThread*>(client.loop)->kick();
+    if (Mailbox* const loop = client.present_loop()) static_cast<LoopThread*>(loop)->kick();
   };
+  if (count > 1) loops[0]->add_on_tick([watch = LoadWatch(server)]() mutable { watch.tick(); });
   return loops;
 }
 

@@ -62,6 +62,7 @@ struct alignas(64) LoopCounters {
   Counter query_buffer_limit_disconnections;
   Counter output_buffer_limit_disconnections;
   Counter accepts_failed;
+  Counter connections_moved;  // to another loop
   // defragmentation (executor/background/defrag_pace.h)
   Counter defrag_us;        // time spent on defragmentation
   Counter defrag_percent;   // share of the loop's time that it may take now; 0 if nothing is due

@@ -100,6 +100,7 @@ struct ServerStats {
 
   // counters, of all loops and shards
   uint64_t connections_received = 0, connections_rejected = 0, accepts_failed = 0;
+  uint64_t connections_moved = 0, clients_gathered = 0;
   uint64_t denied_logins = 0, denied_commands = 0, denied_keys = 0, denied_channels = 0;
   uint64_t denied_certificates = 0;
   uint64_t commands = 0, errors = 0, commands_queued = 0, transactions_queued = 0;
@@ -160,7 +161,7 @@ struct ServerStats {
   int64_t backlog_begin = 0, backlog_bytes = 0;
   uint64_t backlog_size = 0, backlog_memory = 0, backlog_disk_bytes = 0;
   int64_t replicas_wanted = 0, replicas_good = 0;  // min-replicas-to-write
-  uint64_t syncs_full = 0, syncs_partial = 0, syncs_refused = 0;
+  uint64_t syncs_full = 0, syncs_partial = 0, syncs_refused = 0, spare_batches = 0;
   uint64_t replication_input_bytes = 0, replication_output_bytes = 0;
   uint64_t replicas_memory = 0;  // the part of backlog_memory that only slow replicas need
   int64_t stop_left_ms = -1;

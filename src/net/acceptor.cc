@@ -9,8 +9,15 @@
 #include "base/log.h"
 #include "io/descriptor_budget.h"
 #include "io/sockets.h"
+#include "net/gathering/load_watch.h"
 
 namespace cobnut {
+namespace {
+
+// The first loop keeps short connections until it has so many more than another loop.
+constexpr size_t kKeptConnectionsMax = 16;
+
+}  // namespace
 
 std::shared_ptr<ClientInfo> describe_client(int fd, SocketAddresses addresses) {
   auto info = std::make_shared<ClientInfo>();
@@ -51,6 +58,7 @@ Status Acceptor::move(const Options& options) {
 void Acceptor::start() {
   loops_[0]->add_on_tick([this] { listeners_.tick(); });
   loops_[0]->add_on_tick([this] { spares_.tick(); });
+  loops_[0]->add_on_tick([this] { turnover_.tick(clients()); });
   loops_[0]->set_on_stop([this] { close(); });
 }
 
@@ -108,10 +116,6 @@ void Acceptor::admit(std::shared_ptr<ClientInfo> info) {
   const bool tls = info->tls;
   server_.options.announce(0);  // in the midst of the first loop's poll, which was quiet
   const Options& options = server_.options.current();
-  LoopThread* least = loops_[0].get();
-  for (const auto& loop : loops_) {
-    if (loop->connections() < least->connections()) least = loop.get();
-  }
   const bool is_denied =
       !info->local && options.protected_mode && !server_.users.default_needs_password();
   const bool is_full = clients() - spares_.count() >= static_cast<size_t>(options.maxclients);
@@ -131,7 +135,21 @@ void Acceptor::admit(std::shared_ptr<ClientInfo> info) {
   if (is_full) return spares_.add(*loops_[0], std::move(info));
   LoopCounters& counters = server_.counters[0];
   (is_denied ? counters.connections_rejected : counters.connections_received).add();
-  least->adopt(std::move(info), is_denied ? kProtectedModeText : "");
+  if (is_denied) return loops_[0]->adopt(std::move(info), kProtectedModeText);
+  hand_to_loop(std::move(info), options);
+}
+
+// It costs more to wake another loop than to serve a short connection here.
+void Acceptor::hand_to_loop(std::shared_ptr<ClientInfo> info, const Options& options) {
+  turnover_.count_accept();
+  LoopThread& first = *loops_[0];
+  LoopThread& emptiest = loop_with_fewest_connections(server_);
+  const bool keeps = turnover_.is_high() && gathers_by_load(server_, options) &&
+                     first.connections() < emptiest.connections() + kKeptConnectionsMax;
+  if (&emptiest != &first && !keeps) return emptiest.adopt(std::move(info), {});
+  first.adopt_now(info);
+  if (keeps && info->session != nullptr)  // If it stays for long, it takes its usual place.
+    static_cast<Connection*>(info->session)->set_gathered(true);
 }
 
 void Acceptor::on_accept_error(int error) {

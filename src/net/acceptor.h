@@ -1,6 +1,7 @@
 // Accepts all connections on the first loop, and gives each to the loop that has the fewest. If
 // each loop listened by itself (SO_REUSEPORT), the kernel would choose by a hash: of 50 connections
-// on 8 loops the busiest would get 1.6 times its share (simulation). Also refuses connections,
+// on 8 loops the busiest would get 1.6 times its share (simulation). A connection may move later
+// (gathering/README.md). Also refuses connections,
 // because of maxclients or protected mode. Owner: the first loop's thread; CONFIG SET calls move()
 // on any.
 #pragma once
@@ -12,6 +13,7 @@
 
 #include "io/listener_set.h"
 #include "io/sockets.h"
+#include "net/gathering/turnover.h"
 #include "net/loop_thread.h"
 #include "net/spare_connections.h"
 
@@ -58,6 +60,7 @@ class Acceptor final : private ListenerSet::Owner {
   Status listen_on_ports(const Options& options);
   void on_accept(int fd, Transport transport) override;
   void admit(std::shared_ptr<ClientInfo> info);
+  void hand_to_loop(std::shared_ptr<ClientInfo> info, const Options& options);
   void on_accept_error(int error) override;
   void refuse(int fd, Bytes text);
   void close();
@@ -66,6 +69,7 @@ class Acceptor final : private ListenerSet::Owner {
   std::span<const std::unique_ptr<LoopThread>> loops_;
   ListenerSet listeners_{*this};
   SpareConnections spares_;
+  Turnover turnover_;
   bool stopped_ = false;
   std::latch closed_{1};
   std::atomic<uint64_t> uncounted_refusals_{0};  // The first loop adds them to its counter.

@@ -189,6 +189,9 @@ bool Connection::write_some() {
 void Connection::flush() {
   if (stream_.closing()) return output.clear();
   if (output.is_cut()) return close_over_limit();
+  if (is_gathered_ != thread().home().server.gathers_clients.load(std::memory_order_relaxed))
+      [[unlikely]]
+    thread().departures().note(*this);
   if (thread().home().gate.withholds(*this)) [[unlikely]]
     return keep_unwritten();
   if (!stream_.awaits_writable() && !write_some() && !stream_.closing()) stream_.await_writable();
@@ -293,7 +296,32 @@ void Connection::on_handshake(const TlsSession& tls) {
     thread().home().server.users.log_in_by_certificate(*this, names);
 }
 
+bool Connection::can_move_now() const {
+  const bool rests = (state() == State::kIdle || state() == State::kAwaitsLog) && !in_turn;
+  const bool is_ending = closing || stream_.ended() || info().alerts.load() != 0;
+  return rests && !is_ending && !stream_.awaits_writable();
+}
+
+ConnectedSocket Connection::leave() {
+  is_moving_ = true;
+  thread().home().release(*this);
+  return stream_.release();
+}
+
+// flush() comes first, so that withheld replies stop the session before it runs anything more.
+bool Connection::arrive(ConnectedSocket socket) {
+  is_moving_ = false;
+  if (!stream_.open(thread().loop(), std::move(socket))) {
+    thread().home().server.clients.remove(info().id);
+    return false;
+  }
+  flush();
+  thread().home().sessions.ready(*this);
+  return true;
+}
+
 void Connection::on_closed() {
+  if (is_moving_) return thread().departures().hand_over(*this);
   handle_closed_ = true;
   output.clear();
   if (state() == State::kDeferred) return;

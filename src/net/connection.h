@@ -44,12 +44,21 @@ class Connection final : private Stream::Owner, public Session {
   bool awaits_greeting() const { return awaits_greeting_; }
   void turn_away();
 
+  // -- for a move to another loop (gathering/README.md)
+  bool is_pinned() const { return has_subscriber || client.monitor || info().is_pinned.load(); }
+  bool can_move_now() const;
+  void set_gathered(bool is_gathered) { is_gathered_ = is_gathered; }
+  ConnectedSocket leave();  // When its handle has closed, it calls Departures::hand_over().
+  bool arrive(ConnectedSocket socket);  // false: it is to be destroyed
+
  private:
   bool handle_closed_ : 1 = false;    // it exists only until a message has arrived
   bool expects_big_arg_ : 1 = false;  // its last long read was part of one
   bool lingers_ : 1 = false;          // it has sent its last byte, and discards its input
   bool is_forwarded_ : 1 = false;     // another member has brought it from its master-port
   bool awaits_greeting_ : 1 = false;  // it is refused unless its first request is that of a node
+  bool is_gathered_ : 1 = false;      // Server::gathers_clients when it last took its place
+  bool is_moving_ : 1 = false;
 
  public:
   Connection* previous = nullptr;  // links of the loop's list

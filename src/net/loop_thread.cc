@@ -51,6 +51,7 @@ Status LoopThread::start() {
 }
 
 void LoopThread::run() {
+  cpu_clock_.follow_this_thread();
   replica_acks_.open(loop_);
   loop_.run();
 }
@@ -58,7 +59,7 @@ void LoopThread::run() {
 void LoopThread::join() { thread_.join(); }
 
 void LoopThread::adopt(std::shared_ptr<ClientInfo> client, Bytes refusal) {
-  connections_.fetch_add(1, std::memory_order_relaxed);
+  count_connection();
   client->loop = this;
   client->home = &executor_.home();
   post_call(
@@ -66,13 +67,22 @@ void LoopThread::adopt(std::shared_ptr<ClientInfo> client, Bytes refusal) {
 }
 
 void LoopThread::adopt_now(std::shared_ptr<ClientInfo> client) {
-  connections_.fetch_add(1, std::memory_order_relaxed);
+  count_connection();
   client->loop = this;
   client->home = &executor_.home();
   add(std::move(client), {});
 }
 
+// The count comes first. So if this returns true, the loop sees it before it has drained.
+bool LoopThread::expect_connection() {
+  count_connection();
+  if (!is_told_to_stop_.load()) return true;
+  uncount_connection();
+  return false;
+}
+
 void LoopThread::begin_stop() {
+  is_told_to_stop_.store(true);
   post_call([this] { stop_now(); });
 }
 void LoopThread::end() {
@@ -108,6 +118,8 @@ void LoopThread::after_poll() {
   if (background_.has_visits_left()) set_next_tick(background_.continue_visits(now_ms()));
   if (background_.relieve_memory()) loop_.set_timer(period_ms_of(NextSlice::kOverdue));
   background_.rss_guard.after_turn(now_ms());
+  if (departures_.has_candidates()) [[unlikely]]
+    departures_.begin_moves();
 }
 
 void LoopThread::read_acks() {
@@ -234,9 +246,7 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
   connection->client.routed = server_.cluster.shows_slots();
   server_.users.begin_as_default(*connection, connection->info().needs_no_login);
   connection->set_may_be_refused(!server_.lifecycle.has_data());
-  connection->previous = last_;
-  (last_ == nullptr ? first_ : last_->next) = connection;
-  last_ = connection;
+  link(*connection);
   if (!connection->open(loop_)) return destroy(*connection);
   if (stopping_) return connection->close();
   if (!refusal.empty()) connection->refuse(refusal);
@@ -247,11 +257,23 @@ void LoopThread::add(std::shared_ptr<ClientInfo> client, Bytes refusal) {
 
 void LoopThread::destroy(Connection& connection) {
   executor_.home().forget(connection);
+  unlink(connection);
+  dismissed_.erase(&connection);
+  departures_.forget(connection);
+  delete &connection;
+  uncount_connection();
+}
+
+void LoopThread::link(Connection& connection) {
+  connection.previous = last_;
+  connection.next = nullptr;
+  (last_ == nullptr ? first_ : last_->next) = &connection;
+  last_ = &connection;
+}
+
+void LoopThread::unlink(Connection& connection) {
   (connection.previous == nullptr ? first_ : connection.previous->next) = connection.next;
   (connection.next == nullptr ? last_ : connection.next->previous) = connection.previous;
-  dismissed_.erase(&connection);
-  delete &connection;
-  connections_.fetch_sub(1, std::memory_order_relaxed);
 }
 
 void LoopThread::close_idle() {
@@ -276,13 +298,22 @@ void LoopThread::close_idle() {
 
 void LoopThread::heed_alerts() {
   kicked_.store(false);  // before the look: who marks another one from here on kicks again
-  for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
-    if (connection->info().is_killed()) {
-      connection->close();
-    } else if (connection->info().is_dismissed()) {
-      dismiss(*connection);
-    }
+  for (Connection* connection = first_; connection != nullptr; connection = connection->next)
+    heed_alerts_of(*connection);
+}
+
+void LoopThread::heed_alerts_of(Connection& connection) {
+  if (connection.info().is_killed()) {
+    connection.close();
+  } else if (connection.info().is_dismissed()) {
+    dismiss(connection);
   }
+}
+
+void LoopThread::take_over(Connection& connection, ConnectedSocket socket) {
+  link(connection);
+  if (!connection.arrive(std::move(socket))) return destroy(connection);
+  stopping_ ? stop(connection) : heed_alerts_of(connection);
 }
 
 void LoopThread::dismiss(Connection& connection) {
@@ -300,18 +331,21 @@ void LoopThread::close_dismissed() {
   }
 }
 
+void LoopThread::stop(Connection& connection) {
+  if (server_.cluster.group != nullptr) {
+    connection.info().dismiss();
+    connection.close_after_reply();  // drop_queued() requires it
+    dismiss(connection);
+  }
+  connection.flush();
+  if (server_.cluster.group == nullptr) connection.close();
+}
+
 void LoopThread::stop_now() {
   stopping_ = true;
   if (on_stop_) on_stop_();
-  for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
-    if (server_.cluster.group != nullptr) {
-      connection->info().dismiss();
-      connection->close_after_reply();  // drop_queued() requires it
-      dismiss(*connection);
-    }
-    connection->flush();
-    if (server_.cluster.group == nullptr) connection->close();
-  }
+  for (Connection* connection = first_; connection != nullptr; connection = connection->next)
+    stop(*connection);
   executor_.deferred().drop_queued();
   executor_.home().signals.wake_due(INT64_MAX);
   stopped_.store(true);
@@ -326,6 +360,13 @@ void LoopThread::finish_stop() {
   replica_acks_.close();
   cold_answers_.close();
   loop_.stop();
+}
+
+LoopThread& loop_with_fewest_connections(const Server& server) {
+  const auto connections = [](Mailbox* loop) {
+    return static_cast<LoopThread*>(loop)->connections();
+  };
+  return *static_cast<LoopThread*>(std::ranges::min(server.loops, {}, connections));
 }
 
 }  // namespace cobnut

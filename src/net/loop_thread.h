@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/thread.h"
+#include "base/thread_clock.h"
 #include "executor/background/background_work.h"
 #include "executor/background/work_watch.h"
 #include "executor/executor.h"
@@ -34,6 +35,7 @@
 #include "io/readable_watch.h"
 #include "io/socket_watch.h"
 #include "net/connection.h"
+#include "net/gathering/departures.h"
 #include "net/metadata_watch.h"
 #include "net/pending_resets.h"
 
@@ -58,16 +60,24 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   // A connected socket: client->fd. With a `refusal`, a constant, the client gets only that reply.
   void adopt(std::shared_ptr<ClientInfo> client, Bytes refusal);
   void kick();  // looks for clients that were marked as killed or dismissed
-  size_t connections() const { return connections_.load(std::memory_order_relaxed); }
+  size_t connections() const { return connections_.load(); }
+  void count_connection() { connections_.fetch_add(1); }
+  void uncount_connection() { connections_.fetch_sub(1); }
+  // Counts a connection that is about to move here. Returns false if this loop is told to stop.
+  bool expect_connection();
+  const ThreadClock& cpu_clock() const { return cpu_clock_; }
 
   // -- this loop
   Loop& loop() { return loop_; }
   HomeLoop& home() { return executor_.home(); }
   PendingResets& resets() { return resets_; }
+  Departures& departures() { return departures_; }
   BackgroundWork& background() { return background_; }
   WorkWatch& work_watch() { return work_watch_; }    // only that of the first loop is used
   int64_t now_ms() const { return loop_.now_ms(); }  // monotonic, of this turn
   void destroy(Connection& connection);
+  void take_over(Connection& connection, ConnectedSocket socket);  // It has moved here.
+  void unlink(Connection& connection);
   void adopt_now(std::shared_ptr<ClientInfo> client);  // Its connection exists when this returns.
   void run_early_turn();  // in the midst of the poll, which has read much already
   // Called when the loop has been told to stop, before its connections close.
@@ -90,6 +100,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   int64_t submit_reads();
   void reap_reads();
   void stop_now();
+  void stop(Connection& connection);
   void finish_stop();
   void set_next_tick(int64_t work_ms);
   void wake_loops_with_new_work();
@@ -100,7 +111,9 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   void take_wait_census();
   void check_idleness();
   void close_idle();
+  void link(Connection& connection);
   void heed_alerts();
+  void heed_alerts_of(Connection& connection);
   void dismiss(Connection& connection);
   void close_dismissed();
 
@@ -109,6 +122,8 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   Loop loop_;
   Executor executor_;
   Thread thread_;
+  ThreadClock cpu_clock_;
+  std::atomic<bool> is_told_to_stop_{false};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> drained_{false};
   std::atomic<bool> is_dormant_{false};
@@ -123,6 +138,7 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   std::optional<LoopReads> cold_;  // only with a tier
   ReadableWatch cold_answers_{[this] { reap_reads(); }};
   PendingResets resets_;
+  Departures departures_{*this};
   Connection* first_ = nullptr;
   Connection* last_ = nullptr;
   std::unordered_map<Connection*, int64_t> dismissed_;  // each with the time at which it is cut off
@@ -141,5 +157,8 @@ class LoopThread final : public Mailbox, private Loop::Hooks, private Flusher {
   std::vector<std::function<void()>> on_tick_;
   std::function<void()> on_stop_;
 };
+
+// Returns the first of the loops that have the fewest connections.
+LoopThread& loop_with_fewest_connections(const Server& server);
 
 }  // namespace cobnut

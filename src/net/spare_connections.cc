@@ -43,6 +43,7 @@ bool SpareConnections::make_room() {
 }
 
 void SpareConnections::add(LoopThread& loop, std::shared_ptr<ClientInfo> client) {
+  loop.home().server.clients.pin(*client);
   loop.adopt_now(client);
   if (Connection* const connection = open_connection_of(*client)) connection->await_greeting();
   clients_.push_back(std::move(client));

@@ -89,7 +89,10 @@ void Replicator::wake_if_met(const Wanted& wanted) {
   if (count_with(wanted.position, wanted.on_disk) < wanted.replicas) return;
   if (wanted.on_disk)
     return server_.positions_moved();  // WAITAOF also waits for this server's disk.
-  wanted.client->loop->post_call([this, client = wanted.client] { end_wait(*client); });
+  Mailbox* const loop = wanted.client->present_loop();
+  loop->post_call([this, loop, client = wanted.client] {
+    if (client->present_loop() == loop) end_wait(*client);  // It moves only after its wait.
+  });
 }
 
 // Runs on the client's loop. Only that knows whether the client still waits for the same thing: it

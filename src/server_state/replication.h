@@ -88,11 +88,13 @@ struct ReplicationStats {
 // For INFO stats. The replication thread adds, and CONFIG RESETSTAT clears.
 struct ReplicationCounts {
   std::atomic<uint64_t> syncs_full{0}, syncs_partial{0}, syncs_refused{0};
+  std::atomic<uint64_t> spare_batches{0};
   std::atomic<uint64_t> input_bytes{0}, output_bytes{0};  // from masters, and to replicas
   std::atomic<uint64_t> replicas_over_limit{0};           // disconnected for being too far behind
 
   void clear() {
-    for (auto* count : {&syncs_full, &syncs_partial, &syncs_refused, &input_bytes, &output_bytes})
+    for (auto* count :
+         {&syncs_full, &syncs_partial, &syncs_refused, &spare_batches, &input_bytes, &output_bytes})
       count->store(0);
     replicas_over_limit.store(0);
   }

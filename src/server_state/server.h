@@ -157,9 +157,10 @@ struct Server {
   std::vector<LoopWaker*> wakers;  // Each loop adds its own.
 
   // any thread
-  // Commands read the next three members all the time, and they are hardly ever written.
+  // Commands read the next four members all the time, and they are hardly ever written.
   Pauses pauses;
   WriteGuards write_guards;
+  std::atomic<bool> gathers_clients{false};  // net/gathering/README.md
   HotKeyState hot_keys;
   ClientPause client_pause{pauses};
   SlowScripts slow_scripts{pauses};

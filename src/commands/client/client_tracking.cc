@@ -115,6 +115,8 @@ void cmd_client_tracking(Context& cx, Args args) {
     mode.prefixes.insert(wanted->prefixes.begin(), wanted->prefixes.end());
     if (mode.prefixes.empty()) mode.prefixes.emplace();
   }
+  cx.server.clients.pin(session.info());
+  if (mode.redirect != nullptr) cx.server.clients.pin(*mode.redirect);
   tracking.start(session, std::move(mode));
   // What EXEC does after this was begun without anybody who notes it.
   if (session.queueing()) tracking.notify_all(session);

@@ -67,6 +67,7 @@ void gather_replication(const Server& server, ServerStats& stats) {
   const ReplicationCounts& counts = server.replication.counts;
   stats.syncs_full = counts.syncs_full.load();
   stats.syncs_partial = counts.syncs_partial.load();
+  stats.spare_batches = counts.spare_batches.load();
   stats.syncs_refused = counts.syncs_refused.load();
   stats.replication_input_bytes = counts.input_bytes.load();
   stats.replication_output_bytes = counts.output_bytes.load();

@@ -219,6 +219,8 @@ void gather_loops(const Server& server, ServerStats& stats) {
   stats.connections_received = server.sum(&LoopCounters::connections_received);
   stats.connections_rejected = server.sum(&LoopCounters::connections_rejected);
   stats.accepts_failed = server.sum(&LoopCounters::accepts_failed);
+  stats.clients_gathered = server.gathers_clients.load() ? 1 : 0;
+  stats.connections_moved = server.sum(&LoopCounters::connections_moved);
   stats.denied_logins = server.users.denials.count(acl::Reason::kAuth);
   stats.denied_commands = server.users.denials.count(acl::Reason::kCommand);
   stats.denied_keys = server.users.denials.count(acl::Reason::kKey);
@@ -436,10 +438,11 @@ void reset_metrics(Server& server) {
   for (LoopCounters& loop : server.counters) {
     for (Counter LoopCounters::*counter :
          {&LoopCounters::connections_received, &LoopCounters::connections_rejected,
-          &LoopCounters::accepts_failed, &LoopCounters::errors, &LoopCounters::commands_queued,
-          &LoopCounters::transactions_queued, &LoopCounters::proven_script_calls,
-          &LoopCounters::unproven_script_calls, &LoopCounters::net_input_bytes,
-          &LoopCounters::net_output_bytes, &LoopCounters::query_buffer_limit_disconnections,
+          &LoopCounters::accepts_failed, &LoopCounters::connections_moved, &LoopCounters::errors,
+          &LoopCounters::commands_queued, &LoopCounters::transactions_queued,
+          &LoopCounters::proven_script_calls, &LoopCounters::unproven_script_calls,
+          &LoopCounters::net_input_bytes, &LoopCounters::net_output_bytes,
+          &LoopCounters::query_buffer_limit_disconnections,
           &LoopCounters::output_buffer_limit_disconnections, &LoopCounters::turns,
           &LoopCounters::batches, &LoopCounters::reads, &LoopCounters::writes,
           &LoopCounters::defrag_us}) {

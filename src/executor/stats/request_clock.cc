@@ -51,6 +51,7 @@ bool RequestClock::end_work() {
     socket_ns_ = {};
     return false;
   }
+  long_work_ns_.add(worked_ns);
   socket_ns_ = {worked_ns, ns_between(std::max(began, turn_ended_), now)};
   socket_disk_ns_ = std::exchange(disk_ns_, 0);
   return true;

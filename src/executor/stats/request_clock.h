@@ -80,6 +80,7 @@ class RequestClock {
   void release_replies(Session& session);
   void forget(Session& session);
 
+  uint64_t long_work_ns() const { return long_work_ns_.get(); }  // its sum so far; any thread
   size_t timed_sessions() const { return records_.size(); }
 
  private:
@@ -134,6 +135,7 @@ class RequestClock {
   uint64_t disk_ns_ = 0;                 // the part of this work in write_to_disk()
   uint64_t socket_disk_ns_ = 0;          // the same part of socket_ns_[false]
 
+  Counter long_work_ns_;
   std::unordered_map<const Session*, Record> records_;
 };
 

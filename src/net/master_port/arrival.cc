@@ -7,9 +7,11 @@
 
 namespace cobnut::master_port {
 
+// On a busy member the first bytes have often come by now, and then nothing has to be polled.
 void Arrival::start(Loop& loop) {
   until_ms_ = loop.now_ms() + kSilenceMostMs;
-  if (!watch_.open(loop, fd_)) close();
+  read();
+  if (!is_done_ && !watch_.open(loop, fd_)) close();
 }
 
 void Arrival::tick(int64_t now_ms) {

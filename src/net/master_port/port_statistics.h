@@ -29,8 +29,8 @@ class PortStatistics {
   bool has_long_waits() const { return long_waits_ != 0; }
 
  private:
-  static constexpr size_t kWaitsMax =
-      100'000;  // Further waits are not counted while the loop hangs.
+  // Further waits are not counted while the loop hangs.
+  static constexpr size_t kWaitsMax = 100'000;
 
   // The loop takes these. A message may outlive this object.
   struct Changes {

@@ -473,6 +473,7 @@ void ChangeSender::publish_counts() {
   add(counts.syncs_partial, now.partial - before.partial);
   add(counts.syncs_refused, now.partial_refused - before.partial_refused);
   add(counts.replicas_over_limit, now.too_slow - before.too_slow);
+  add(counts.spare_batches, now.spare_batches - before.spare_batches);
   add(counts.output_bytes, now.sent_bytes - before.sent_bytes);
 }
 

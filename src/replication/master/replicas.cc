@@ -132,7 +132,10 @@ bool Replicas::are_caught_up() const {
 
 bool Replicas::is_due(ReplicaLink& link, int64_t now_us) {
   const SendPace::Step step = link.next_step(now_us);
-  if (step == SendPace::Step::kBeginGathering) alarm_.set(SendPace::kAlarmUs);
+  if (step == SendPace::Step::kBeginGathering) {
+    alarm_.set(SendPace::kAlarmUs);
+    counts_.spare_batches++;
+  }
   return step == SendPace::Step::kSend;
 }
 

@@ -62,6 +62,7 @@ class Replicas final : private ReplicaLink::Owner {
     // Numbers of full syncs, and of accepted and refused partial resyncs.
     uint64_t full = 0, partial = 0, partial_refused = 0;
     uint64_t sent_bytes = 0;
+    uint64_t spare_batches = 0;
     uint64_t too_slow = 0;  // number of replicas disconnected at a backlog limit
   };
 
