@@ -8,6 +8,7 @@
 #include "rdb/elements.h"
 #include "rdb/member_form.h"
 #include "types/listpack/entry_set.h"
+#include "types/zset/repeated_scores.h"
 #include "types/zset/sorted_set_filler.h"
 #include "types/zset/zset.h"
 
@@ -36,9 +37,10 @@ void visit_members(const Entry& entry, int64_t now_ms, const Visit& visit) {
   const View view(entry.bytes());
   char digits[kIntTextMax];
   for (size_t at = view.last(); at != listpack::kNone;) {
-    const double score = zset::score_of(view.get(at));
+    const Value score = view.get(at);
     at = view.previous(at);
-    visit(view.get(at).text(digits), score, kNeverExpires);
+    const Value member = view.get(at);
+    visit(member.text(digits), zset::score_of(member, score), kNeverExpires);
     at = view.previous(at);
   }
 }
@@ -46,7 +48,8 @@ void visit_members(const Entry& entry, int64_t now_ms, const Visit& visit) {
 bool save_zset(Writer& out, const Entry& entry, int64_t now_ms) {
   if (large_of(entry) == nullptr) {
     out.type(ValueType::kZsetListpack);
-    out.text(View(entry.bytes()).pack());
+    std::string restored;
+    out.text(zset::restore_repeated_scores(View(entry.bytes()).pack(), &restored));
     return true;
   }
   size_t members = 0;
@@ -161,6 +164,10 @@ bool take_zset_pack(Reader& in, const Options& options, Loaded& loaded) {
       !is_like_ours(View(pack), static_cast<size_t>(options.zset_max_listpack_entries)))
     return false;
   loaded.value = {.type = Type::kZset, .encoding = Encoding::kListpack, .bytes = pack};
+  if (std::string shorter; zset::omit_repeated_scores(pack, &shorter).size() < pack.size()) {
+    loaded.bytes = std::move(shorter);
+    loaded.value.bytes = loaded.bytes;
+  }
   in = ahead;
   return true;
 }

@@ -19,23 +19,39 @@ using listpack::EntryBlob;
 using listpack::View;
 
 // Redis's text of a score in a listpack. Integers up to 2^62 are written in full, so -0 becomes 0.
+// A score that repeats its member is omitted.
 class ScoreElement {
  public:
-  explicit ScoreElement(double score) {
+  ScoreElement(double score, const Element& member) {
     if (zset::is_stored_integer(score)) {
       element_ = Element(static_cast<int64_t>(score));
     } else {
       element_ = Element(Bytes(text_, format_double(score, text_)));
     }
+    if (repeats(member)) element_ = Element();
   }
   ScoreElement(const ScoreElement&) = delete;
   ScoreElement& operator=(const ScoreElement&) = delete;
   const Element& get() const { return element_; }  // a view of this
 
  private:
+  bool repeats(const Element& member) const {
+    if (element_.bytes() != member.bytes() || member.bytes() <= zset::kOmittedScore.size())
+      return false;
+    char entry[kDoubleTextMax + zset::kOmittedScore.size()];  // the text, and what any entry has
+    element_.write(entry);
+    return member.is_at(entry);
+  }
+
   char text_[kDoubleTextMax];
   Element element_;
 };
+
+// Returns the score of the member at offset `at`. It decodes the member only if that is needed.
+double score_at(const View& view, size_t at) {
+  const listpack::Value score = view.get(view.next(at));
+  return zset::score_of(zset::is_omitted(score) ? view.get(at) : listpack::Value(), score);
+}
 
 // Parsing a score costs far more than skipping it, so a search first tests only every 8th pair.
 constexpr size_t kPackSearchStride = 8;
@@ -52,7 +68,7 @@ size_t partition_pack(const View& view, size_t stride, Precedes precedes, size_t
     size_t next = view.skip(at, 2 * (step - 1));
     const listpack::Value member = view.read(&next);
     const listpack::Value score = view.read(&next);
-    if (precedes(zset::score_of(score), member)) {
+    if (precedes(zset::score_of(member, score), member)) {
       at = next;
       *rank += step;
     } else {
@@ -73,10 +89,7 @@ bool is_stored_integer(double score) {
          static_cast<double>(static_cast<int64_t>(score)) == score;
 }
 
-double score_of(const listpack::Value& value) {
-  if (value.is_integer) return static_cast<double>(value.integer);
-  return parse_double(value.bytes).value_or(0);
-}
+double parsed_score(Bytes text) { return parse_double(text).value_or(0); }
 
 }  // namespace zset
 
@@ -107,7 +120,7 @@ std::optional<double> ZsetView::score(Bytes member) const {
   const View view = pack();
   const size_t at = view.find(Element(member), view.first(), 1);
   if (at == listpack::kNone) return std::nullopt;
-  return zset::score_of(view.get(view.next(at)));
+  return score_at(view, at);
 }
 
 std::optional<int64_t> ZsetView::deadline_ms(Bytes member) const {
@@ -128,7 +141,7 @@ std::optional<ZsetView::Ranked> ZsetView::rank(Bytes member) const {
   if (found == listpack::kNone) return std::nullopt;
   size_t rank = 0;
   for (size_t at = view.first(); at != found; at = view.skip(at, 2)) rank++;
-  return Ranked{rank, zset::score_of(view.get(view.next(found)))};
+  return Ranked{rank, score_at(view, found)};
 }
 
 size_t ZsetView::rank_of_score(double score, bool include_equal) const {
@@ -236,7 +249,7 @@ Zset::Added Zset::add_small(Bytes member, double* score, const AddRules& rules,
   const Element element(member);
   const size_t old = view.find(element, view.first(), 1);
   std::optional<double> current;
-  if (old != listpack::kNone) current = zset::score_of(view.get(view.next(old)));
+  if (old != listpack::kNone) current = score_at(view, old);
   const Added added = judge(current, score, rules);
   if (added != Added::kNew && added != Added::kChanged) return added;
   if (!current && (member.size() > limits.value_bytes || size() >= limits.entries)) {
@@ -256,7 +269,7 @@ bool Zset::put_small(const Element& element, Bytes member, double score, size_t 
         return of < score || (of == score && listpack::compare(value, member) < 0);
       },
       &rank);
-  const ScoreElement score_element(score);
+  const ScoreElement score_element(score, element);
   const std::array<Element, 2> elements{element, score_element.get()};
   const listpack::Elements source(elements);
   EntryBlob blob(*keyspace_, db_, key_, found_, Type::kZset, Encoding::kListpack);
@@ -369,8 +382,9 @@ bool zset::begin_pack(size_t elements, const ZsetLimits& limits, std::string* pa
 bool zset::append_to_pack(Bytes member, double score, const ZsetLimits& limits, std::string* pack) {
   if (member.size() > limits.value_bytes) return false;
   listpack::StringPack storage{*pack};
-  const ScoreElement score_element(score);
-  const std::array<Element, 2> elements{Element(member), score_element.get()};
+  const Element element(member);
+  const ScoreElement score_element(score, element);
+  const std::array<Element, 2> elements{element, score_element.get()};
   return listpack::append(storage, listpack::Elements(elements));
 }
 

@@ -1,6 +1,7 @@
-// The sorted set type. A small set is a listpack of alternating members and scores, in order. Above
-// the configured limits it becomes a SortedSet, and never goes back. Commands read it through
-// ZsetView and change it through Zset. Both hide the encoding.
+// The sorted set type. A small set is a listpack of alternating members and scores, in order, which
+// omits a score that repeats its member (repeated_scores.h). Above the configured limits it becomes
+// a SortedSet, and never goes back. Commands read it through ZsetView and change it through Zset.
+// Both hide the encoding.
 //
 // All ranges are ranges of ranks. A range of scores or members is converted to ranks first, which
 // takes O(log n) in a SortedSet. Expired members are never returned, but ranks count them until the
@@ -18,6 +19,7 @@
 #include "base/bytes.h"
 #include "keyspace/keyspace.h"
 #include "types/listpack/listpack.h"
+#include "types/zset/repeated_scores.h"
 #include "types/zset/sorted_set.h"
 
 namespace cobnut {
@@ -160,7 +162,13 @@ class Zset : public ZsetView {
 bool small_form(const SortedSet& set, const ZsetLimits& limits, std::string* pack);
 
 namespace zset {
-double score_of(const listpack::Value& value);
+double parsed_score(Bytes text);
+// Returns the score of a pair of a listpack.
+inline double score_of(const listpack::Value& member, const listpack::Value& score) {
+  if (score.is_integer) return static_cast<double>(score.integer);
+  if (!is_omitted(score)) return parsed_score(score.bytes);
+  return member.is_integer ? static_cast<double>(member.integer) : parsed_score(member.bytes);
+}
 // Returns true if a listpack stores this score as an integer, by the same rule as Redis.
 bool is_stored_integer(double score);
 // begin_pack() and append_to_pack() build the listpack of a small set from elements in order. They
@@ -203,7 +211,7 @@ void ZsetView::visit(const Slice& slice, Show show) const {
     size_t next = at;
     const listpack::Value member = view.read(&next);
     const listpack::Value score = view.read(&next);
-    if (!goes_on(member.text(digits), zset::score_of(score))) return;
+    if (!goes_on(member.text(digits), zset::score_of(member, score))) return;
     if (left > 1) at = slice.reverse ? view.previous(view.previous(at)) : next;
   }
 }

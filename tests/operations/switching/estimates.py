@@ -89,6 +89,16 @@ def test_estimate_of_tiny_keys(fixture: SwitchingFixture) -> None:
     assert abs(rows["n:*"]["keys"] - 300_000) < 6000
 
 
+def test_estimate_of_small_sorted_sets(fixture: SwitchingFixture) -> None:
+    """the estimate holds for windows of times, which take less memory if each score repeats its member"""
+    source, now_ms = fixture.source(), 1_798_000_000_000
+    for prefix, lead in (("same", 0), ("other", 1)):
+        pairs = [word for time in range(now_ms, now_ms + 50) for word in (time + lead, time)]
+        fill(source, (("ZADD", f"{prefix}:{number}", *pairs) for number in range(8000)))
+    rows = expect_estimates(fixture, source, sample_and_scan(fixture, source, 4000))
+    assert rows["same:*"]["cobnut"] < 0.8 * rows["other:*"]["cobnut"], rows
+
+
 def huge_keys() -> Iterator[Sequence[object]]:
     chance = random.Random(1)
     yield "SET", "blob", chance.randbytes(3 << 20)

@@ -1,6 +1,6 @@
 """Resident memory for each key and for each element of a collection: rows of `make bench`."""
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
 from tests.harness import until
@@ -26,11 +26,18 @@ class ElementRow(NamedTuple):
     must: int | None
     aim: int | None
     ignored_bytes: int = 0
+    order: Callable[[int], Iterable[int]] = shuffled  # in which so many elements are added
 
 
 def small_hash(number: int) -> list[object]:
     fields = [word for field in range(10) for word in (f"f{field}", f"v{number % 1000:03d}")]
     return ["HSET", key(number, "hsh"), *fields]
+
+
+def time_in_window(number: int) -> list[object]:
+    """A rate limiter keeps the times of a user's last 50 requests, each as member and as score."""
+    time_ms = 1_798_000_000_000 + 13 * number
+    return ["ZADD", f"limit:{number // 50}", time_ms, time_ms]
 
 
 KEY_ROWS = [
@@ -46,6 +53,8 @@ ELEMENT_ROWS = [
     ElementRow("element_set", lambda i: ["SADD", "big", f"m{i:011d}"], 30, 22),
     ElementRow("element_list", lambda i: ["RPUSH", "big", f"v{i:07d}"], None, None),
     ElementRow("element_stream", lambda i: ["XADD", "big", "*", "field1", f"v{i:07d}"], None, None),
+    ElementRow("window", time_in_window, 22, 16, order=range),
+    ElementRow("window_interleaved", time_in_window, 22, 16),  # All sets grow at the same time.
     ElementRow("small_hash", small_hash, 150, 130, KEY_BYTES),  # the element is a whole hash, without its key
 ]
 ROW_NAMES = [row.name for row in KEY_ROWS] + [row.name for row in ELEMENT_ROWS]
@@ -88,7 +97,8 @@ def bytes_per_key(kind: Kind, keys: int, value_bytes: int, ttl_seconds: int = 0)
 
 
 def bytes_per_element(kind: Kind, elements: int, row: ElementRow) -> float:
-    return growth(kind, lambda server: server.load(map(row.request, shuffled(elements)))) / elements - row.ignored_bytes
+    requests = map(row.request, row.order(elements))
+    return growth(kind, lambda server: server.load(requests)) / elements - row.ignored_bytes
 
 
 def print_row(label: str, mine: float, its: float, must: int | None, aim: int | None) -> None:
