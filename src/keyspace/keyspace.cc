@@ -265,6 +265,8 @@ Found Keyspace::edit(int db, const Key& key) {
     if (!expiry_paused()) drop(t, key, found, Event::kExpired);
     return false;
   }
+  // A string has no members. With many shards, a look at recorder_ would miss the cache.
+  if (found->type() == Type::kString) return true;
   while (recorder_ != nullptr && found->next_member_deadline_ms() < now_ms_) {
     if (!reap_members(t, key, found)) return false;
   }

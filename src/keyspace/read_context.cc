@@ -113,13 +113,15 @@ const Entry* ReadContext::look(const Keyspace& keyspace, int db, const Key& key)
 // store, which does not wait until the other cores have given up the cache line.
 [[gnu::noinline]] void ReadContext::note_use(Keyspace& keyspace, Found found,
                                              Position position) const {
-  if (keyspace.parts_->eviction.ignores_reads(*found.entry)) return;
+  // The eviction's fields are seldom in the cache. If it ignores any reads, only_times is false.
+  const bool only_times = keyspace.parts_->entries.only_times();
+  if (!only_times && keyspace.parts_->eviction.ignores_reads(*found.entry)) return;
   Entry before, after;
   do {
     after = before = found->header();
     keyspace.parts_->entries.touch_at(&after, keyspace.raise_reader_clock(clock_s_));
   } while (!found.entry->change_header(before, after, before.map() != kNoMap));
-  if (!keyspace.parts_->entries.only_times()) keyspace.note_hit(found, position, KeyEvent::kRead);
+  if (!only_times) keyspace.note_hit(found, position, KeyEvent::kRead);
 }
 
 }  // namespace cobnut
