@@ -19,8 +19,9 @@ int byte_at(const char* at) { return static_cast<unsigned char>(*at); }
 
 // Whether the byte is of the class that a letter after % names; other signs name themselves.
 bool in_class(int byte, int name) {
+  constexpr int kLowerCaseBit = 'a' - 'A';
   bool is = false;
-  switch (tolower(name)) {
+  switch (name | kLowerCaseBit) {
     case 'a':
       is = isalpha(byte) != 0;
       break;
@@ -54,7 +55,7 @@ bool in_class(int byte, int name) {
     default:
       return name == byte;
   }
-  return islower(name) != 0 ? is : !is;
+  return (name & kLowerCaseBit) != 0 ? is : !is;
 }
 
 // [set], whose ] stands at `last`.

@@ -85,6 +85,7 @@ SCRIPT_EXAMPLES = [
     *script(NOTHING, "lock", "1 k# <32>", undo="DEL k#"),
     *script(ZSETS[0], "sliding_window", "1 k# 3600 3600 100 new", undo="ZREM k# new; ZADD k# 0 m:0000"),
     *script(COUNTER, "50_calls", "1 k#"),
+    *script(NOTHING, "strings", "0 $job"),
     *script(NOTHING, "cjson", "0 $job"),
     *script(NOTHING, "cmsgpack", "0 <10>"),
     *on(NOTHING, "EVAL $one 0", "EVAL $hset_expire 1 k# <100>"),

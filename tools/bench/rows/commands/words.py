@@ -19,6 +19,10 @@ SCRIPTS = {
         redis.call('EXPIRE', KEYS[1], window)
         return 1""",
     "50_calls": "local n for i = 1, 50 do n = redis.call('INCR', KEYS[1]) end return n",
+    "strings": """
+        local words = {}
+        for word in string.gmatch(ARGV[1], '%a+') do words[#words + 1] = string.format('%s:%d', word:upper(), #word) end
+        return (table.concat(words, ',') .. '.'):gsub(':', '=')""",
     "cjson": "local job = cjson.decode(ARGV[1]) job.attempts = job.attempts + 1 return cjson.encode(job)",
     "cmsgpack": """
         local job = {id = 12345, name = ARGV[1], tags = {'mail', 'urgent'}, options = {delay = 1.5, attempts = 3}}
