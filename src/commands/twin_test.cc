@@ -25,6 +25,7 @@
 #include "commands/testing/test_views.h"
 #include "compression/testing/test_records.h"
 #include "executor/replay.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/compression/compressor.h"
 #include "keyspace/scopes.h"
 #include "keyspace/testing/test_maps.h"
@@ -157,6 +158,7 @@ class TwinTest {
     for (uint32_t i = 0; i < kSample; i++) ask({"set", "sample", record_of_shape(i)});
     for (Shard* shard : server_.server.shards) shard->repacker.compress_loaded();
     Compressor::set_compresses_all(true);
+    CompressibleCollection::set_compresses_all(true);
     ask({"set", "sample", "x"});
     REQUIRE(found_in(server_, "sample")->is_compressed());
   }
@@ -167,6 +169,7 @@ class TwinTest {
   }
   ~TwinTest() {
     Compressor::set_compresses_all(false);
+    CompressibleCollection::set_compresses_all(false);
     share_all_field_names(false);
   }
 

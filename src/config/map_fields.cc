@@ -222,7 +222,8 @@ constexpr MapField kMapFields[] = {
      .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.compression); },
      .text = [](const Map& map) { return std::string(map.compression ? "yes" : "no"); },
      .allowed = "yes or no",
-     .doc = "Whether strings are kept compressed in memory, with dictionaries of the map's own."},
+     .doc = "Whether strings and the inner blocks of lists and streams are kept compressed in "
+            "memory. Strings use dictionaries of the map's own."},
     {.name = "persistence",
      .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.persistence); },
      .text = [](const Map& map) { return std::string(map.persistence ? "yes" : "no"); },

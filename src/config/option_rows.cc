@@ -346,7 +346,8 @@ const Option kTable[] = {
      .runtime = Runtime::kShared,
      .ours = true,
      .doc = "Keep strings of 64 bytes to 1 MiB compressed in memory, with dictionaries that the "
-            "server learns. It applies to keys outside of maps; a map has a field of this name."},
+            "server learns, and also the inner blocks of lists and streams. It applies to keys "
+            "outside of maps; a map has a field of this name."},
     {.table = "memory",
      .name = "compression-sample",
      .field = &Options::compression_sample,

@@ -65,8 +65,8 @@ const Option kTypeOptions[] = {
      .field = &Options::list_compress_depth,
      .max = INT_MAX,
      .runtime = Runtime::kShared,
-     .missing = "lists are not compressed",
-     .doc = "Nodes at each end of a list that stay uncompressed; 0: none is compressed."},
+     .doc = "Nodes at each end of a list that stay plain, while the others are compressed. 0: "
+            "lists are compressed only where `compression` is on, with a depth of 1."},
     {.table = "types",
      .name = "stream-node-max-bytes",
      .field = &Options::stream_node_max_bytes,

@@ -172,8 +172,10 @@ Status Replay::apply(const Record& record, const Key& key, Keyspace& home, int64
 Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   const IgnoreExpiry still(keyspace);  // an expired value is there until it is removed
   const ModeScope as_recorded(Keyspace::kWithoutMapTtl, keyspace);
-  rdb::Loaded loaded(keyspace);
-  if (!rdb::load(record.value, server_.options.current(), loaded))
+  rdb::Loaded loaded(keyspace, record.db, key.bytes);
+  rdb::Reader in = lazy_value_ != nullptr ? rdb::Reader(*lazy_value_) : rdb::Reader(record.value);
+  const uint8_t type = in.byte();
+  if (in.failed() || !rdb::load(in, type, server_.options.current(), loaded))
     return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
   server_.features.note(features_of(loaded));
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,

@@ -19,6 +19,7 @@
 #include "clients/channels.h"
 #include "command_api/changes/record.h"
 #include "command_api/command.h"
+#include "rdb/reader.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -91,6 +92,9 @@ class Replay {
   // Sets whether the following records are replayed with expiry ignored, as they originally ran.
   void set_ignores_expiry(bool ignores_expiry) { ignores_expiry_ = ignores_expiry; }
 
+  // While `bytes` is not nullptr, a record of Kind::kValue takes its value from there.
+  void set_lazy_value(rdb::LazyBytes* bytes) { lazy_value_ = bytes; }
+
   // has_key(), home_of() and the second apply() split apply() into steps, so that a caller can
   // prefetch several keys in between.
   static bool has_key(const Record& record) {
@@ -119,6 +123,7 @@ class Replay {
   const int64_t now_s_;  // Unix time from which the idle times of keys are computed
   Client client_;
   std::vector<Bytes> renamed_request_;
+  rdb::LazyBytes* lazy_value_ = nullptr;
   bool accepts_scripts_ = false;
   bool ignores_expiry_ = false;
   bool has_met_tier_fault_ = false;

@@ -429,7 +429,10 @@ WriteResult Keyspace::put(int db, const Key& key, Found found, const Value& valu
   EntryContent content = content_to_put(key, found, value, final_ms);
   content.has_map_ttl |= final_ms != expiry_ms;
   TextBuffer compressed;
-  if (compresses_) compress_content(db, found.entry, content, compressed);
+  if (compresses_) {
+    value.collection != nullptr ? follow_plain_depth(db, key, value)
+                                : compress_content(db, found.entry, content, compressed);
+  }
   const Handle old = tier() != nullptr && changes_shape(found, value) ? *found.slot : kNoHandle;
   const bool was_tierable = old != kNoHandle && parts_->entries.is_tierable(*found.entry);
   const WriteResult written = store(db, key, found, content, event);

@@ -89,6 +89,13 @@ struct AccessHistory {
   int frequency = -1;         // LFU counter from 0 to 255 (frequency.h), or -1 if unknown
 };
 
+// How many blocks at each end of a list or a stream stay plain. 0 means that none is compressed.
+struct PlainDepths {
+  uint32_t list = 0, stream = 0;
+
+  uint32_t of(Type type) const { return type == Type::kList ? list : stream; }
+};
+
 // After kNoMemory nothing has changed, and the command should reply with -OOM.
 enum class WriteResult : uint8_t { kOk, kNoMemory };
 
@@ -361,9 +368,12 @@ class Keyspace {
 
   // -- compression (compression/README.md)
   const CompressedValues& compressed_values() const;
-  // Whether compression is on for any map, or for the keys outside of maps.
+  // Whether compression is on for any map, for the keys outside of maps, or for all lists.
   bool compresses() const { return compresses_; }
   Compressor& compressor();
+  PlainDepths plain_depths(int db, Bytes key) const;
+  // Call it after the blocks of the key's collection have changed their form (M2).
+  void recount_collection(int db, const Key& key);
   // Stores the same value in another form, such as compressed (Z5) or cold (T3). Returns false, and
   // changes nothing, if memory runs out.
   bool change_form(int db, Found found, const EntryContent& content);
@@ -464,6 +474,7 @@ class Keyspace {
   void retire_table(int db);
   size_t all_metadata_bytes() const;
   void compress_content(int db, const Entry* old, EntryContent& content, TextBuffer& buffer);
+  void follow_plain_depth(int db, const Key& key, const Value& value);
 
   // -- defined in keyspace_members.cc
   bool reap_members(Table& table, const Key& key, Found& found);

@@ -34,7 +34,7 @@ void Keyspace::set_maps(MapTablePointer table) {
 void Keyspace::follow_maps() {
   const MapTable::Sets& sets = map_table().sets();
   has_maps_ = sets.all != 0 || parts_->maps.is_reassigning();
-  compresses_ = sets.compressed != 0;
+  compresses_ = sets.compressed != 0 || map_table()[kNoMap].list_compress_depth != 0;
   look_for_listeners();
   Eviction& eviction = parts_->eviction;
   eviction.pass_over(sets.own_hand);

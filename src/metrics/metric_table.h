@@ -65,7 +65,9 @@ struct ServerStats {
   uint64_t memory_at_start = 0, memory_peak = 0;  // keyspace_bytes at the start and at its peak
   uint64_t entry_bytes = 0;                       // the part of keyspace_bytes in keys and values
   CompressionStats compression;
-  // The part of keyspace_bytes in dictionaries, contexts and samples.
+  uint64_t compressed_blocks = 0, compressed_block_bytes = 0, block_saved_bytes = 0;
+  uint64_t block_decompressions = 0;
+  // The part of keyspace_bytes in dictionaries, contexts, samples and cached blocks.
   uint64_t compression_overhead = 0;
   uint64_t shards_repacking = 0;
   uint64_t hash_layouts = 0, hash_layout_bytes = 0;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "keyspace/compression/compressible.h"
 #include "keyspace/values/entry_store.h"
 #include "server_state/server.h"
 
@@ -17,8 +18,8 @@ inline uint64_t cold_value_bytes(const Server& server) {
 
 // The bytes of values that compression, layouts and the tier keep out of memory. Any thread.
 inline uint64_t bytes_spared(const Server& server) {
-  return server.compression.stats().saved_bytes + server.sums.sizes().layout_saved_bytes +
-         cold_value_bytes(server);
+  return server.compression.stats().saved_bytes + block_totals().saved_bytes +
+         server.sums.sizes().layout_saved_bytes + cold_value_bytes(server);
 }
 
 }  // namespace cobnut

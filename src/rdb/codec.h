@@ -24,6 +24,10 @@ namespace cobnut::rdb {
 class Loaded {
  public:
   explicit Loaded(Keyspace& home) : keyspace(home) {}
+  // A list or a stream is compressed while it is read, if this key asks for that. Its loader then
+  // calls Reader::forget_read() after each block, so the caller must keep no view of earlier bytes.
+  Loaded(Keyspace& home, int db, Bytes key)
+      : keyspace(home), plain_depths(home.plain_depths(db, key)) {}
   ~Loaded();
   Loaded(const Loaded&) = delete;
   Loaded& operator=(const Loaded&) = delete;
@@ -35,6 +39,7 @@ class Loaded {
   }
 
   Keyspace& keyspace;  // collections use its heap, and members expire by its clock
+  PlainDepths plain_depths;
   Value value;
   std::string bytes;  // value.bytes of a string or a blob points here, or into the payload
   bool empty = false;

@@ -105,7 +105,8 @@ class FileParser {
   Status key(uint8_t type) {
     next_.type = type;
     next_.has_origin = info_.origin.is_whole();
-    next_.name = in_.text(&name_);
+    next_.name =
+        name_.assign(in_.text(&name_));  // The value's loader may free the bytes before it.
     if (in_.failed()) return Ok{};
     const bool has_template = refers_to_template(static_cast<ValueType>(type));
     if (!has_template && !is_known_type(type, in_)) return skip_unsupported_key();

@@ -23,8 +23,6 @@ namespace cobnut::rdb {
 // The bytes of a file, which come as they are read. So a file may be larger than the memory.
 class FileInput : public LazyBytes {
  public:
-  // Bytes before `end` will not be read again, and give back their memory.
-  virtual void forget(const char* end) = 0;
   // Copies bytes from any place of the file; false: there are none, or the disk fails.
   virtual bool copy(size_t at, char* to, size_t bytes) = 0;
   virtual std::string problem() const = 0;  // why bytes could not be had; empty: there was none

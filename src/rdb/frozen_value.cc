@@ -190,13 +190,19 @@ void FrozenValue::write_piece(Writer& out, uint32_t number) {
   const size_t outline_begin = number == 0 ? 0 : pieces_[number - 1].outline_end;
   out.raw(Bytes(outline_.written()).substr(outline_begin, piece.outline_end - outline_begin));
   if (const std::unique_ptr<std::string> copy = std::move(piece.copy)) {
-    out.raw(*copy);
+    fill_from_copy(out, piece.gap, *copy);
     count_copied(-static_cast<int64_t>(copy->size()));
   } else {
     fill_from_value(out, number);
   }
   is_written_[number] = true;
   unwritten_--;
+}
+
+void FrozenValue::fill_from_copy(Writer& out, Gap gap, const std::string& copy) {
+  if (gap.compressed_bytes == 0) return out.raw(copy);
+  gap.block = copy.data();
+  gap.fill(out);
 }
 
 void FrozenValue::fill_from_value(Writer& out, uint32_t number) {
@@ -272,10 +278,13 @@ void FrozenValue::keep_leaf(uint32_t number) {
 
 void FrozenValue::keep_copy(uint32_t number) {
   if (!needs_block(number)) return;  // Y3
+  const Gap& gap = pieces_[number].gap;
   Writer serialized(LongTexts::kPlain);
-  fill_from_value(serialized, number);
-  const size_t bytes = serialized.written().size();
-  pieces_[number].copy = std::make_unique<std::string>(serialized.written());  // without spare room
+  if (gap.compressed_bytes == 0) fill_from_value(serialized, number);
+  const Bytes kept = gap.compressed_bytes == 0 ? Bytes(serialized.written())
+                                               : Bytes(gap.block, gap.compressed_bytes);
+  const size_t bytes = kept.size();
+  pieces_[number].copy = std::make_unique<std::string>(kept);  // without spare room
   copied_pieces_.push_back(number);
   if (number >= measured_) pieces_[0].gap.bytes += bytes;  // Y8
   count_copied(static_cast<int64_t>(bytes));

@@ -11,7 +11,8 @@
 //   Y3  Each piece is written once. A block that changes before then is serialized into a copy
 //       first, and only the first time. So a new block that gets the address of an old one is never
 //       read. Of a Bloom filter, only the changed bytes are kept (frozen_bits.h), and of long
-//       suggestions only the changed ones (frozen_leaves.h).
+//       suggestions only the changed ones (frozen_leaves.h). A compressed block is copied as it
+//       is, so that a trim does not need the plain size of all that it removes.
 //   Y4  A value that loses its key stays intact until release().
 //   Y5  Before a value moves to another shard, all blocks that are still needed are copied.
 //   Y6  All that is kept by Y1 and Y3 to Y5 is charged. A copy is freed when its piece is written.
@@ -94,6 +95,7 @@ class FrozenValue final : private BlockObserver {
   size_t measure_next();
   uint32_t next_piece(bool copies_first);
   void write_piece(Writer& out, uint32_t number);
+  static void fill_from_copy(Writer& out, Gap gap, const std::string& copy);
   void fill_from_value(Writer& out, uint32_t number);
   bool needs_block(uint32_t number) const;
   void keep_leaf(uint32_t number);

@@ -1,6 +1,4 @@
 // Lists: their nodes are listpacks, as Redis's are, and are written as they stand.
-#include <vector>
-
 #include "rdb/codec.h"
 #include "rdb/elements.h"
 #include "rdb/outline.h"
@@ -16,11 +14,16 @@ void save_node(Writer& out, listpack::View pack) {
 }
 
 const ListNode& node_at(const char* block) { return *reinterpret_cast<const ListNode*>(block); }
-void fill_node(Writer& out, const Gap& gap) { save_node(out, node_at(gap.block).view()); }
+
+void fill_node(Writer& out, const Gap& gap) {
+  compression::BlockLease lease;
+  lease.bypass_cache();
+  save_node(out, node_at(gap.block).read(lease));
+}
 
 bool save_list(Writer& out, const Entry& entry, int64_t) {
   if (const Collection* const list = entry.collection()) {
-    out.expect(list->bytes());
+    out.expect(plain_collection_bytes(entry));
     outline_list(out, *list, [&out](const Gap& gap) { gap.fill(out); });
   } else {
     out.type(ValueType::kListQuicklist2);
@@ -36,13 +39,18 @@ void digest_list(Digest& digest, const Entry& entry, int64_t) {
 }
 
 bool load_list(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
-  ListBuilder list(loaded.keyspace.heap(), List::limit_of(options.list_max_listpack_size));
+  ListBuilder list(loaded.keyspace.heap(), List::limit_of(options.list_max_listpack_size),
+                   loaded.plain_depths.list);
   const auto add = [&](const listpack::Value& value) {
     return list.add(value.is_integer ? listpack::Element(value.integer)
                                      : listpack::Element(value.bytes));
   };
   // Nodes like ours are taken as they are.
-  const auto take_node = [&](listpack::View node) { return list.add_pack(node); };
+  const auto take_node = [&](listpack::View node) {
+    if (!list.add_pack(node) && !visit_listpack(node.pack(), add)) in.fail();
+    if (loaded.plain_depths.list != 0) in.forget_read();
+    return true;
+  };
   if (!visit_elements(in, type, add, take_node)) return false;
   if (list.size() == 0) return loaded.nothing();
   loaded.value = list.take(&loaded.bytes);
@@ -53,12 +61,13 @@ bool load_list(Reader& in, ValueType type, const Options& options, Loaded& loade
 
 void outline_list(Writer& out, const Collection& value, const AtGap& at_gap) {
   const auto& list = static_cast<const List&>(value);
-  std::vector<const char*> nodes;  // a second walk would miss the cache at each node again
-  for (ListNode* node = list.first(); node != nullptr; node = list.next(node))
-    nodes.push_back(reinterpret_cast<const char*>(node));
   out.type(ValueType::kListQuicklist2);
-  out.length(nodes.size());
-  for (const char* node : nodes) at_gap({fill_node, node});
+  out.length(list.nodes());
+  for (ListNode* node = list.first(); node != nullptr; node = list.next(node)) {
+    at_gap({.write = fill_node,
+            .block = reinterpret_cast<const char*>(node),
+            .compressed_bytes = node->is_compressed() ? node->block_bytes : 0});
+  }
 }
 
 const Codec kListCodec = {

@@ -17,6 +17,8 @@ struct Gap {
   const char* block;
   StreamId first = {};  // set only for a block of a stream's entries
   size_t bytes = 0;     // set only for a block that does not know its size
+  // The size of the block if it is compressed. A copy of these bytes can then stand in for it.
+  size_t compressed_bytes = 0;
 
   void fill(Writer& out) const { write(out, *this); }
 };

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "keyspace/testing/test_blocks.h"
 #include "keyspace/values/collection.h"
 #include "memory/pages.h"
 #include "rdb/codec.h"
@@ -43,7 +44,9 @@ std::string digest_of(Shard& shard, Bytes name) {
 
 bool check_load(Shard& shard, Bytes body) {
   const Options options;
+  const AllBlocksCompressed forced;
   Loaded loaded(shard.keyspace);
+  loaded.plain_depths = {.list = 1, .stream = 1};  // `again` stays plain, and must be equal
   if (!load(body, options, loaded)) return false;
   const std::string payload = store(shard, "first", loaded);
   if (!payload.empty()) {  // else all of its members have expired

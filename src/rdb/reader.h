@@ -25,6 +25,8 @@ class LazyBytes {
   Bytes all() const { return all_; }  // also those that are not there yet
   // Returns where the bytes end that are there now: not before `end`, unless they can't be had.
   virtual const char* bring(const char* end) = 0;
+  // Bytes before `end` will not be read again, and give back their memory.
+  virtual void forget(const char* end) = 0;
 
  protected:
   Bytes all_;  // fixed after construction
@@ -44,6 +46,11 @@ class Reader {
   size_t left() const {
     if (lazy_ == nullptr) return rest_.size();
     return static_cast<size_t>(lazy_->all().end() - rest_.begin());
+  }
+
+  // Frees the bytes that were read, if they are lazy. That invalidates all views of them.
+  void forget_read() {
+    if (lazy_ != nullptr) lazy_->forget(rest_.data());
   }
 
   Bytes raw(size_t bytes);

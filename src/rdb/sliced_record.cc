@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/values/collection.h"
 #include "rdb/frozen_value.h"
 #include "rdb/member_range.h"
@@ -40,11 +41,11 @@ class SlicedBlocks final : public SlicedRecord {
 
 // RENAME moves a collection to the heap of its target before the listeners hear of the source.
 bool SlicedRecord::suits(const Entry& entry, Keyspace& home) {
-  // A value that takes at most this much memory is serialized in one piece.
+  // A value that takes at most this much memory, without compression, is serialized in one piece.
   constexpr size_t kUnslicedBytesMax = 32 << 10;
   if (!has_member_ranges(entry) && !FrozenValue::suits(entry)) return false;
-  const Collection& collection = *entry.collection();
-  return collection.bytes() > kUnslicedBytesMax && collection.is_on(home.heap());
+  return plain_collection_bytes(entry) > kUnslicedBytesMax &&
+         entry.collection()->is_on(home.heap());
 }
 
 std::unique_ptr<SlicedRecord> SlicedRecord::of(Bytes key, const Entry& entry, const Keyspace& home,

@@ -194,6 +194,7 @@ bool load_blocks(Reader& in, StreamValue& stream) {
     const Bytes pack = in.text(&pack_scratch);
     if (in.failed() || first.size() != kRawIdBytes || !listpack::valid(pack)) return false;
     if (!stream.add_block(id_of(first), pack)) return false;
+    if (stream.plain_depth() != 0) in.forget_read();
   }
   return !in.failed();
 }
@@ -354,7 +355,10 @@ bool read_stream(Reader& in, ValueType type, StreamValue& stream) {
 bool load_stream(Reader& in, ValueType type, const Options&, Loaded& loaded) {
   auto* stream = new StreamValue(loaded.keyspace.heap());
   loaded.value = {.type = Type::kStream, .encoding = Encoding::kStream, .collection = stream};
+  stream->set_plain_depth(loaded.plain_depths.stream);
+  stream->set_loading(true);
   if (!read_stream(in, type, *stream)) return false;
+  stream->set_loading(false);
   loaded.is_extended_stream = stream->is_extended();
   return true;
 }
@@ -369,8 +373,12 @@ void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
   out.type(is_extended ? ValueType::kStreamListpacks5 : ValueType::kStreamListpacks2);
   if (is_extended) out.needs_version(kVersionExtendedStreams);
   out.length(stream.blocks());
-  for (auto block = stream.block_index().first(); block; block.next())
-    at_gap({fill_entries, block->data, block->first});
+  for (auto block = stream.block_index().first(); block; block.next()) {
+    at_gap({.write = fill_entries,
+            .block = block->data,
+            .first = block->first,
+            .compressed_bytes = block->is_compressed() ? block->header().capacity : 0});
+  }
   out.length(stream.length());
   save_id(out, stream.last_id());
   save_id(out, stream.first_id());

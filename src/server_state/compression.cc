@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "compression/block_cache.h"
 #include "compression/trainer.h"
 #include "keyspace/compression/compressed_values.h"
 #include "keyspace/eviction/evictor.h"
@@ -46,6 +47,7 @@ Compression::~Compression() {
 
 void Compression::tick() {
   constexpr int64_t kRestFactor = 4;  // so training takes at most a fifth of a core
+  tend_block_cache();
   publish_overhead();
   if (monotonic_clock_ms() < next_training_ms_.load()) return;
   if (training_thread_.joinable()) training_thread_.join();
@@ -75,9 +77,24 @@ void Compression::tick() {
   next_training_ms_.store(monotonic_clock_ms() + kRetryMs);
 }
 
+// The cache may take a 64th of maxmemory. What was not used for one period is freed.
+void Compression::tend_block_cache() {
+  constexpr int64_t kPeriodMs = 2000;
+  const OptionsReadGuard reads(server_.options);
+  const uint64_t maxmemory = server_.options.current().maxmemory;
+  compression::set_block_cache_limit(
+      std::clamp<uint64_t>(maxmemory == 0 ? UINT64_MAX : maxmemory / 64,
+                           compression::kBlockCacheBytesMin, compression::kBlockCacheBytesMax));
+  if (monotonic_clock_ms() < next_sweep_ms_) return;
+  next_sweep_ms_ = monotonic_clock_ms() + kPeriodMs;
+  compression::free_idle_block_copies();
+  compression::free_idle_block_contexts();
+}
+
 void Compression::publish_overhead() {
   const MapTablePointer table = server_.maps.table();
-  size_t bytes = compression::bytes_of_dictionaries();
+  size_t bytes = compression::bytes_of_dictionaries() + compression::bytes_of_block_contexts() +
+                 compression::bytes_of_block_cache();
   for_maps(table->sets().compressed,
            [&](MapNumber map) { bytes += (*table)[map].trainer->sample_bytes(); });
   server_.budget.publish(static_cast<int64_t>(bytes - published_bytes_.exchange(bytes)));

@@ -24,7 +24,7 @@ class Compression {
   Compression& operator=(const Compression&) = delete;
 
   // The main thread calls it ten times a second. It starts a thread for the samples that are full,
-  // and counts dictionaries, contexts and samples towards maxmemory.
+  // and counts dictionaries, contexts, samples and cached blocks towards maxmemory.
   void tick();
 
   // Runs one slice of this shard's Repacker. True: more is due. REQUIRES: the shard is held.
@@ -42,6 +42,7 @@ class Compression {
   uint64_t overhead_bytes() const { return published_bytes_.load(); }  // as of the last tick()
 
  private:
+  void tend_block_cache();
   void publish_overhead();
   Repacker::Room room_of(const Keyspace& keyspace, MapNumber map) const;
   MapSet maps_to_recompress() const;
@@ -49,6 +50,7 @@ class Compression {
 
   Server& server_;
   std::atomic<size_t> published_bytes_{0};
+  int64_t next_sweep_ms_ = 0;                 // main thread; monotonic
   Thread training_thread_;                    // main thread
   std::atomic<int64_t> next_training_ms_{0};  // monotonic; INT64_MAX during a training
 };

@@ -10,6 +10,7 @@
 #include "compression/dictionary.h"
 #include "compression/trainer.h"
 #include "config/map_fields.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/eviction/duel.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
@@ -147,6 +148,8 @@ MapPolicies Maps::policies_of(const Options& options) const {
     policies[map].trainer = trainer ? trainer : std::make_shared<compression::Trainer>(map);
   };
   if (options.compression) compress(kNoMap);
+  policies[kNoMap].list_compress_depth = static_cast<uint32_t>(
+      std::min<int64_t>(options.list_compress_depth, CompressibleCollection::kPlainDepthMax));
   if (const EvictionSettings rule = eviction_settings(options);
       rule.limited && rule.order == EvictionOrder::kLru)
     policies[kNoMap].duel = duel_for(server_, kNoMap, false);

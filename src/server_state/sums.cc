@@ -4,6 +4,7 @@
 
 #include "base/numbers.h"
 #include "keyspace/compression/compressed_values.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/hashes/shard_layouts.h"
@@ -145,6 +146,7 @@ CompressionStats Sums::compressed(std::optional<MapNumber> map) const {
 Sums::Logged Sums::logged(const MapTable& maps) const {
   const Sizes all = sizes();
   Logged rest{all.keys, all.entry_bytes + all.cold_bytes + compressed(std::nullopt).saved_bytes};
+  rest.bytes += block_totals().saved_bytes;  // They are not counted by map, so this errs upwards.
   for_maps(maps.sets().unlogged, [&](MapNumber map) {
     const Map sum = of_map(map);
     const uint64_t entry_bytes = beyond(sum.bytes, sum.keys * kPlaceBytes);

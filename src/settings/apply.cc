@@ -198,7 +198,7 @@ bool concerns_shards(const Option& option) {
   const Bytes name = option.name;
   return name.starts_with("maxmemory") || name.starts_with("lfu-") || name.starts_with("append") ||
          name.starts_with("compression") || name == "notify-keyspace-events" ||
-         name == "import-mode" || name == "memory-curve";
+         name == "import-mode" || name == "memory-curve" || name == "list-compress-depth";
 }
 
 Status change_options(Server& server, const ChangeScope& scope,

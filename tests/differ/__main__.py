@@ -312,12 +312,13 @@ def run(pair, generator, options, protocol):
         done += len(trail)
         if options.compression:
             compressed += compression.figure(pair.ours.server, "compressed_values")
+            compressed += compression.figure(pair.ours.server, "compressed_blocks")
         if sys.stdout.isatty():
             print(f"\rRESP{protocol}: {done}", end="\r", flush=True)
     seconds = time.monotonic() - started
     result = "no difference" if equal else "differences"
     if options.compression:
-        result += f", {compressed} compressed values at the ends of rounds"
+        result += f", {compressed} compressed values and blocks at the ends of rounds"
     print(f"RESP{protocol}, seed {options.seed}: {done} commands, {result} ({seconds:.0f} s)", flush=True)
     return equal
 
@@ -352,7 +353,7 @@ def arguments():
     parser.add_argument("--count", type=int, default=20000, help="commands a protocol")
     parser.add_argument("--resp", choices=["2", "3", "both"], default="both")
     parser.add_argument("--all", action="store_true", help="go on after a difference, without that command")
-    parser.add_argument("--compression", action="store_true", help="our server compresses, after a tiny sample")
+    parser.add_argument("--compression", action="store_true", help="our server compresses every string and inner block")
     parser.add_argument("--layouts", action="store_true", help="our server gives every packed hash a layout")
     options = parser.parse_args()
     options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
@@ -374,7 +375,7 @@ def main():
         signal.signal(number, lambda number, _: sys.exit(128 + number))
     with ours_server, reference_server(options.reference, FLAGS) as theirs_server:
         if options.compression:
-            compression.turn_on(ours_server)
+            compression.turn_on_for_all(ours_server)
         if options.layouts:
             layouts.force(ours_server)
         for protocol in protocols:

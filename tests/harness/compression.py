@@ -23,6 +23,18 @@ def record(number: int, shape: int = 0) -> bytes:
     return json.dumps({"id": number, **fields, "sum": dice.randbytes(16).hex()}).encode()
 
 
+def job(number: int) -> bytes:
+    """About 420 bytes of JSON, as Sidekiq writes it for a job of Rails."""
+    dice, moment = random.Random(number), 1798000000 + number / 97
+    name = dice.choice(["OrderMailer", "SearchIndexJob", "WebhookDeliveryJob"])
+    details = {"job_class": name, "job_id": dice.randbytes(16).hex(), "queue_name": "default", "priority": None,
+               "arguments": [dice.randint(1, 10 ** 7)], "executions": 0, "locale": "en", "timezone": "UTC"}
+    wrapper = "ActiveJob::QueueAdapters::SidekiqAdapter::JobWrapper"
+    return json.dumps({"retry": True, "queue": "default", "class": wrapper, "wrapped": name,
+                       "jid": dice.randbytes(12).hex(), "created_at": moment, "args": [details],
+                       "enqueued_at": moment}, separators=(",", ":")).encode()
+
+
 def figure(server: Server, name: str) -> int:
     """A field of INFO memory, without `cobnut_`."""
     return int(server.info("memory")[f"cobnut_{name}"])
@@ -38,7 +50,7 @@ def turn_on(server: Server) -> None:
 
 
 def turn_on_for_all(server: Server) -> None:
-    """The same, but it also compresses strings that are short or do not shrink. The server must allow DEBUG."""
+    """The same, but it also compresses strings and inner blocks that are short or do not shrink. It needs DEBUG."""
     turn_on(server)
     server.order("DEBUG", "COMPRESS-ALL-STRINGS", 1)
     server.order("SET", "short", "x")

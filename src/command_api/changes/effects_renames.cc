@@ -9,6 +9,7 @@
 #include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "command_api/changes/record_content.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/maps/map_table.h"
 #include "keyspace/values/collection.h"
 
@@ -20,8 +21,7 @@ namespace {
 constexpr size_t kRenamedWholeBytesMax = 16 << 10;
 
 bool is_renamed_whole(const Entry& entry) {
-  if (const Collection* collection = entry.collection())
-    return collection->bytes() <= kRenamedWholeBytesMax;
+  if (entry.collection() != nullptr) return plain_collection_bytes(entry) <= kRenamedWholeBytesMax;
   return entry.expanded_size() <= kRenamedWholeBytesMax;
 }
 

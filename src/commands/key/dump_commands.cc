@@ -78,7 +78,7 @@ void cmd_restore(Context& cx, Args args) {
   const std::optional<Bytes> body = rdb::checked_payload(args[3], cx.client.replays);
   if (!body) return cx.reply.error(err::kDumpChecksum);
   Keyspace& keyspace = cx.keys.at(key);
-  rdb::Loaded loaded(keyspace);
+  rdb::Loaded loaded(keyspace, cx.keys.db(), key.bytes);
   if (!rdb::load(*body, cx.server.options.current(), loaded))
     return cx.reply.error(err::kBadDataFormat);
 

@@ -385,7 +385,8 @@ void store_sorted(Context& cx, const SortOptions& options, std::span<const SortE
   const Key key(options.store);
   Keyspace& keyspace = cx.keys.at(key);
   ListBuilder list(keyspace.heap(),
-                   List::limit_of(cx.server.options.current().list_max_listpack_size));
+                   List::limit_of(cx.server.options.current().list_max_listpack_size),
+                   keyspace.plain_depths(cx.keys.db(), key.bytes).list);
   bool allowed = true;
   const auto push = [&](Bytes text) { allowed = allowed && list.add(listpack::Element(text)); };
   const Bytes error = show_elements(cx, options, elements, push, [&] { push(Bytes()); });

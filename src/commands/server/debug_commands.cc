@@ -24,6 +24,7 @@
 #include "executor/tier/read_ahead.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/compression/compressor.h"
 #include "keyspace/scopes.h"
 #include "keyspace/upkeep.h"
@@ -118,6 +119,14 @@ size_t serialized_bytes(const Entry& entry, int64_t now_ms) {
   return payload ? payload->size() - rdb::kFooterBytes - 1 : 0;
 }
 
+// Only a list or a stream with compressed blocks has these fields.
+std::string compression_fields(const Entry& entry) {
+  const CompressibleCollection* const value = as_compressible(entry.type(), entry.collection());
+  if (value == nullptr || value->compressed_blocks() == 0) return {};
+  return " compressed_blocks:" + std::to_string(value->compressed_blocks()) +
+         " uncompressed_size:" + std::to_string(value->plain_bytes());
+}
+
 void debug_object(Context& cx, Args args) {
   const Key key(args[2]);
   // A replica shows a key that has expired, until its master removes it.
@@ -136,7 +145,7 @@ void debug_object(Context& cx, Args args) {
            static_cast<const void*>(found.entry), std::string(encoding_name(*found.entry)).c_str(),
            serialized_bytes(*whole, cx.keys.now_ms()), static_cast<long long>(used_s & kAccessMask),
            idle_s);
-  cx.reply.simple(text);
+  cx.reply.simple(text + compression_fields(*found.entry));
 }
 
 // "value:7", cut to `bytes` or continued with zero bytes; 0: as it is.
@@ -197,7 +206,9 @@ void debug_share_all_field_names(Context& cx, Args args) {
 }
 
 void debug_compress_all_strings(Context& cx, Args args) {
-  Compressor::set_compresses_all(parse_int(args[2]).value_or(0) != 0);
+  const bool is_on = parse_int(args[2]).value_or(0) != 0;
+  Compressor::set_compresses_all(is_on);
+  CompressibleCollection::set_compresses_all(is_on);
   cx.reply.ok();
 }
 
@@ -432,6 +443,7 @@ void debug_help(Context& cx, Args) {
       "    Closes links with another node.",
       "COMPRESS-ALL-STRINGS <0|1>",
       "    Whether a map with a dictionary also compresses new strings that do not shrink.",
+      "    It does the same for the inner blocks of lists and streams.",
       "DIGEST",
       "    A signature of all keys and values, equal for equal content.",
       "DIGEST-VALUE <key> [<key> ...]",

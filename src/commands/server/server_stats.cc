@@ -15,6 +15,7 @@
 #include "commands/server/memory_sample.h"
 #include "commands/server/peer_stats.h"
 #include "config/option_table.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/defrag/defrag.h"
 #include "keyspace/expiry/field_ttl_counts.h"
 #include "keyspace/hashes/shard_layouts.h"
@@ -164,6 +165,11 @@ void gather_memory(Server& server, ServerStats& stats) {
   const MemorySample sample = sample_memory(stats.keyspace_bytes);
   const HeapStats& heap = sample.heap;
   stats.compression_overhead = server.compression.overhead_bytes();
+  const BlockTotals blocks = block_totals();
+  stats.compressed_blocks = blocks.blocks;
+  stats.compressed_block_bytes = blocks.stored_bytes;
+  stats.block_saved_bytes = blocks.saved_bytes;
+  stats.block_decompressions = compression::block_decompressions();
   stats.hash_layouts = layout_table.size();
   stats.hash_layout_bytes = layout_memory_bytes();
   stats.withheld_bytes = server.budget.withheld();
@@ -431,6 +437,7 @@ void reset_metrics(Server& server) {
   server.backups.replies_without_backup.store(0);
   server.users.denials.reset_counts();
   server.maps.reset_stats();
+  compression::reset_block_decompressions();
   server.query_budget.reset_stats();
   if (server.tier != nullptr) server.tier->stats.reset();
   for (LoopCounters& loop : server.counters) {

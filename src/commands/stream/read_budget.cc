@@ -47,7 +47,8 @@ void ReadBudget::spend(const StreamEntry& entry) {
 void ReadBudget::spend(const StreamValue& stream, StreamId pending) {
   if (bytes_left_ == kUnlimited) return spend_entry_of(0);
   StreamEntry entry;
-  if (StreamValue::Reader(stream, pending, pending).next(&entry)) return spend(entry);
+  StreamValue::Reader reader(stream, pending, pending);
+  if (reader.next(&entry)) return spend(entry);
   spend_entry_of(bytes_without_fields(pending, 0));
 }
 

@@ -55,7 +55,8 @@ struct Claim {
         continue;
       }
       StreamEntry entry;
-      ASSERT(StreamValue::Reader(*stream, id, id).next(&entry));
+      StreamValue::Reader reader(*stream, id, id);
+      ASSERT(reader.next(&entry));
       reply_stream_entry(cx, entry);
     }
   }

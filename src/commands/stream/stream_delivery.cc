@@ -82,7 +82,8 @@ void StreamDelivery::reply() const {
   StreamIdText ids;
   for (const Item& item : items_) {
     StreamEntry entry;
-    if (!StreamValue::Reader(stream_, item.id, item.id).next(&entry)) {  // deleted meanwhile
+    StreamValue::Reader reader(stream_, item.id, item.id);
+    if (!reader.next(&entry)) {  // deleted meanwhile
       cx_.reply.array(2);
       reply_stream_id(cx_, item.id);
       cx_.reply.null_array();

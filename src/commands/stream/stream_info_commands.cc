@@ -119,8 +119,8 @@ void reply_stream_info(Context& cx, const StreamValue& stream, bool is_extended,
 void reply_edge(Context& cx, Bytes name, const StreamValue& stream, bool backward) {
   cx.reply.bulk(name);
   StreamEntry entry;
-  if (!StreamValue::Reader(stream, kStreamIdMin, kStreamIdMax, backward).next(&entry))
-    return cx.reply.null();
+  StreamValue::Reader reader(stream, kStreamIdMin, kStreamIdMax, backward);
+  if (!reader.next(&entry)) return cx.reply.null();
   reply_stream_entry(cx, entry);
 }
 

@@ -44,14 +44,16 @@ inline void reply_stream_entry(Context& cx, const StreamEntry& entry) {
 template <typename Visit>
 void reply_stream_range(Context& cx, const StreamValue& stream, StreamId first, StreamId last,
                         size_t limit, bool backward, Visit visit) {
-  // Their number comes before them: a few are read ahead, what follows them is counted.
+  // Their number comes before them: a few are read ahead, what follows them is counted. An entry of
+  // a compressed block does not outlive the next one (Z8).
   constexpr size_t kAheadMax = 16;
   StreamEntry ahead[kAheadMax];
-  const size_t ahead_max = limit != 0 ? std::min(limit, kAheadMax) : kAheadMax;
+  size_t ahead_max = limit != 0 ? std::min(limit, kAheadMax) : kAheadMax;
+  if (stream.compressed_blocks() > 0) ahead_max = 1;
   size_t read = 0, more = 0;
   StreamValue::Reader reader(stream, first, last, backward);
   while (read < ahead_max && reader.next(&ahead[read])) read++;
-  if (read == kAheadMax && read != limit) {
+  if (read == ahead_max && read != limit) {
     const StreamId id = ahead[read - 1].id;
     if (id != (backward ? first : last))
       more = stream.count(backward ? first : id.next(), backward ? id.previous() : last,

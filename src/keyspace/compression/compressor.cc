@@ -14,6 +14,8 @@ std::atomic<bool> all_strings_compressed{false};
 
 void Compressor::follow(const MapTable& table) {
   compressed_maps_ = table.sets().compressed;
+  const uint32_t depth = table[kNoMap].list_compress_depth;
+  has_changes_ |= std::exchange(list_compress_depth_, depth) != depth;
   states_.resize(std::max<size_t>(states_.size(), std::bit_width(compressed_maps_)));
   for (size_t map = 0; map < states_.size(); map++) {
     const auto& trainer = table[static_cast<MapNumber>(map)].trainer;

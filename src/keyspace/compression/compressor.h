@@ -17,6 +17,8 @@
 //   Z6  The walk lets a value grow only if a client could write too. If nothing may be evicted, it
 //       leaves some memory for the clients.
 //
+// compressible.h continues with the rules for the blocks of lists and streams.
+//
 // Owner: the thread that holds the shard.
 #pragma once
 
@@ -36,8 +38,9 @@ class Compressor {
 
   void follow(const MapTable& table);
   // Whether any map had its compression switched on or off, or got a new dictionary, since the last
-  // call.
+  // call. A new list-compress-depth and ask_for_walk() count too.
   bool take_changes();
+  void ask_for_walk() { has_changes_ = true; }
   // Trains the dictionaries that are due, and blocks until that is done. Returns false if none was
   // due.
   bool train_if_due();
@@ -79,6 +82,7 @@ class Compressor {
 
   const EntryStore& entries_;
   MapSet compressed_maps_ = 0;
+  uint32_t list_compress_depth_ = 0;
   // Indexed by map number, up to the highest map that was ever compressed.
   std::vector<MapState> states_;
   bool has_changes_ = false;

@@ -1,6 +1,7 @@
 // The background walk that recompresses the values of one shard (Z3 to Z6 in compressor.h). It
 // compresses the values that were stored before their map had its dictionary, and rewrites the
-// values whose dictionary has to go.
+// values whose dictionary has to go. It also gives lists and streams their plain depth, and
+// compresses or expands their blocks.
 //
 // Owner: the thread that holds the shard.
 #pragma once
@@ -25,7 +26,8 @@ class Repacker {
   // Works for about `budget_us`, and returns true if more work is due.
   bool run(int64_t budget_us, const RoomOf& room_of);
   bool is_running() const { return runs_.get() != 0; }  // any thread may call it
-  bool waits_for_room() const { return postponed_ != 0; }
+  // Whether it has skipped values, for lack of memory or beside a snapshot, and will try again.
+  bool waits_for_room() const { return postponed_ != 0 || has_met_observer_; }
 
   // A loader calls this between two keys. It trains a dictionary as soon as a sample is full, and
   // runs the walk to its end, so that uncompressed values do not pile up. This is the only function
@@ -37,7 +39,11 @@ class Repacker {
 
  private:
   bool begin(const RoomOf& room_of);
-  bool repack(int db, const Key& key, const RoomOf& room_of);
+  enum class Progress : uint8_t { kDone, kSome, kWaitsForEviction };
+  bool has_work(int db, const Entry& entry) const;
+  Progress repack(int db, const Key& key, const RoomOf& room_of);
+  Progress repack_string(int db, Found found, const RoomOf& room_of);
+  Progress repack_blocks(int db, const Key& key, Found found, const RoomOf& room_of);
 
   Keyspace& keyspace_;
   uint64_t reassignments_ = 0;  // ShardMaps::reassignments when it was last checked
@@ -46,6 +52,7 @@ class Repacker {
   Counter runs_;                   // 1 while a walk is in progress, otherwise 0
   std::vector<std::string> keys_;  // keys from the walk's last step that are not rewritten yet
   MapSet postponed_ = 0;           // maps in which the walk skipped values for lack of memory
+  bool has_met_observer_ = false;  // whether it skipped a value that a snapshot was reading
   int64_t ended_ms_ = 0;           // monotonic time at which the last walk ended
 };
 

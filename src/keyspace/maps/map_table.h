@@ -43,6 +43,7 @@ struct MapPolicy {
   // Trains the map's compression dictionaries, and is nullptr if the map is not compressed. The
   // next MapTable inherits it while the map stays compressed.
   std::shared_ptr<compression::Trainer> trainer;
+  uint32_t list_compress_depth = 0;  // the server's option, which only the policy of kNoMap has
   // Decides between recency and probation for this map, and is nullptr unless the map chooses keys
   // by their last use, for eviction or for the tier. The next MapTable inherits it.
   std::shared_ptr<Duel> duel;

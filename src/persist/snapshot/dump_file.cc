@@ -6,6 +6,7 @@
 #include "command_api/changes/record_content.h"
 #include "executor/replay.h"
 #include "executor/tier/loading.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/scopes.h"
 #include "keyspace/table/scan.h"
 #include "keyspace/upkeep.h"
@@ -32,7 +33,8 @@ constexpr size_t kKeysOfScan = 256;
 // Whether SAVE writes the value in slices, so that it is never in memory twice. A hash, a set or a
 // sorted set cannot have a second observer beside a full sync.
 bool is_saved_in_slices(const Entry& entry, Keyspace& keyspace) {
-  return rdb::SlicedRecord::suits(entry, keyspace) && entry.collection()->bytes() > kRecordsBytes &&
+  return rdb::SlicedRecord::suits(entry, keyspace) &&
+         plain_collection_bytes(entry) > kRecordsBytes &&
          !(rdb::has_member_ranges(entry) && entry.collection()->is_observed());
 }
 
@@ -131,7 +133,7 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
   const IgnoreExpiry still(keyspace, keeps_expired || keyspace.is_in_import_mode());
   const ModeScope as_saved(Keyspace::kWithoutMapTtl, keyspace);
   server.shards.of(key.position).repacker.compress_loaded();  // first, as in log_applier.cc
-  rdb::Loaded loaded(keyspace);
+  rdb::Loaded loaded(keyspace, file_key.db, key.bytes);
   if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
     if (loaded.empty) tally->empties.note(file_key.name);
     return loaded.empty;
@@ -308,11 +310,15 @@ Result<rdb::FileInfo> check_dump(Server& server, rdb::FileInput& file,
                                  const std::function<bool()>& goes_on) {
   const int databases = server.shards[0]->keyspace.databases();
   Keyspace scratch(0, kSlots, 1, server.pages, large_allocator(AllocatorKind::kPooled), 0);
+  // A queue that fits only compressed must not take its plain size here.
+  const bool compresses = server.maps.table()->sets().compressed != 0 ||
+                          server.options.current().list_compress_depth != 0;
   Status has_database = Ok{};
   const auto key = [&](const rdb::FileKey& file_key, rdb::Reader& in) {
     if (!goes_on()) return false;
     has_database = check_database(file_key.db, databases);
     rdb::Loaded loaded(scratch);
+    if (compresses) loaded.plain_depths = {.list = 1, .stream = 1};
     return has_database.ok() &&
            (rdb::load(in, file_key.type, server.options.current(), loaded) || loaded.empty);
   };

@@ -8,6 +8,7 @@
 
 #include "executor/move_value.h"
 #include "keyspace/defrag/defrag.h"
+#include "keyspace/testing/test_blocks.h"
 #include "keyspace/upkeep.h"
 #include "memory/large.h"
 #include "memory/pages.h"
@@ -239,6 +240,23 @@ TEST_CASE("shard snapshot: each single change leaves a frozen value as it was") 
     BlockFixture f(seed, seed % 2 == 0 ? Type::kList : Type::kStream);
     for (int i = 0; i < 300; i++) {
       const CheckedFreeze frozen(*f.home.peek(0, f.key).entry);
+      f.change_value(f.editor.draw(BlockEditor::kKinds));
+    }
+  }
+}
+
+TEST_CASE("shard snapshot: a frozen value stays as it was while blocks change their form") {
+  const AllBlocksCompressed forced;
+  for (uint32_t seed = 0; seed < 6; seed++) {
+    CAPTURE(seed);
+    BlockFixture f(seed, seed % 2 == 0 ? Type::kList : Type::kStream);
+    for (int i = 0; i < 300; i++) {
+      const Entry& entry = *f.home.peek(0, f.key).entry;
+      const CheckedFreeze frozen(entry);
+      CompressibleCollection& value = *as_compressible(entry.type(), entry.collection());
+      value.set_plain_depth(i < 250 ? 1 : 0);
+      value.repack_some(true);
+      if (i == 200) CHECK(value.compressed_blocks() > 0);
       f.change_value(f.editor.draw(BlockEditor::kKinds));
     }
   }

@@ -75,13 +75,11 @@ void List::resize_block(ListNode*& node, size_t block_bytes) {
   ListNode* const old = node;
   memmove(old->room(), old->pack(), old->view().bytes());
   old->begin = 0;
-  const bool in_tree = inner(old);
-  node = reinterpret_cast<ListNode*>(
+  auto* const moved = reinterpret_cast<ListNode*>(
       reallocate(reinterpret_cast<char*>(old), old->block_bytes, block_bytes));
-  node->block_bytes = static_cast<uint32_t>(block_bytes);
-  if (in_tree) tree_.moved(old, node);
-  if (head_ == old) head_ = node;
-  if (tail_ == old) tail_ = node;
+  moved->block_bytes = static_cast<uint32_t>(block_bytes);
+  relink(old, moved);  // first, since `node` may refer to head_ or tail_
+  node = moved;
 }
 
 // Shrinks the node's block to fit, once more than a quarter of it is unused.
@@ -97,73 +95,6 @@ size_t List::room_for_new(size_t bytes) const {
   return std::max(room, kEmptyBytes + bytes);
 }
 
-// -- the order of the nodes
-
-ListNode* List::next(ListNode* node) const {
-  if (node == tail_) return nullptr;
-  ListNode* following = node == head_ ? tree_.first() : NodeTree::next(node);
-  return following != nullptr ? following : tail_;
-}
-
-ListNode* List::previous(ListNode* node) const {
-  if (node == head_) return nullptr;
-  ListNode* preceding = node == tail_ ? tree_.last() : NodeTree::previous(node);
-  return preceding != nullptr ? preceding : head_;
-}
-
-// Links a filled node before `location`, or at the end if `location` is nullptr.
-void List::link_before(ListNode* node, ListNode* location) {
-  if (head_ == nullptr) {
-    head_ = tail_ = node;
-  } else if (location == head_) {
-    if (head_ != tail_) tree_.insert_after(head_, nullptr);
-    head_ = node;
-  } else if (location == nullptr) {
-    if (head_ != tail_) tree_.insert_after(tail_, tree_.last());
-    tail_ = node;
-  } else {
-    ListNode* preceding = previous(location);
-    tree_.insert_after(node, preceding == head_ ? nullptr : preceding);
-  }
-}
-
-void List::unlink(ListNode* node) {
-  if (head_ == tail_) {
-    head_ = tail_ = nullptr;
-  } else if (node == head_) {
-    head_ = tree_.empty() ? tail_ : tree_.first();
-    if (head_ != tail_) tree_.remove(head_);
-  } else if (node == tail_) {
-    tail_ = tree_.empty() ? head_ : tree_.last();
-    if (head_ != tail_) tree_.remove(tail_);
-  } else {
-    tree_.remove(node);
-  }
-}
-
-void List::drop(ListNode* node) {
-  before_change(node);
-  unlink(node);
-  release(reinterpret_cast<char*>(node), node->block_bytes);
-}
-
-List::Location List::find(size_t index) const {
-  DEBUG_ASSERT(index < elements_);
-  const size_t in_head = head_->elements(), in_tail = tail_->elements();
-  ListNode* node = head_;
-  uint64_t own = index;
-  if (index >= in_head) {
-    if (index >= elements_ - in_tail) {
-      node = tail_;
-      own = index - (elements_ - in_tail);
-    } else {
-      own = index - in_head;
-      node = tree_.find(&own);
-    }
-  }
-  return {node, node->view().at(static_cast<int64_t>(own))};
-}
-
 // -- changes
 
 void List::adopt(View pack) {
@@ -173,6 +104,7 @@ void List::adopt(View pack) {
   memcpy(node->pack(), pack.pack().data(), bytes);
   link_before(node, nullptr);
   elements_ += pack.count();
+  compress_behind(ListEnd::kBack);
 }
 
 // The first or last node, with that much room on the outer side of its pack.
@@ -202,6 +134,7 @@ ListNode* List::node_with_room(ListEnd end, size_t bytes) {
   set_pack(added, begin, kEmptyBytes, 0);
   added->pack()[kHeaderBytes] = listpack::kEnd;
   link_before(added, end == ListEnd::kFront ? head_ : nullptr);
+  compress_behind(end);
   return added;
 }
 
@@ -227,9 +160,11 @@ void List::push(ListEnd end, const Element& element) {
   elements_++;
 }
 
-// Edits a node's listpack, and updates the element counts.
+// Edits a node's listpack, and updates the element counts. The node is plain afterwards.
 template <typename Source>
 void List::splice(ListNode*& node, size_t at, size_t removed, const Source& source) {
+  node = expand(node);
+  if (node->form == ListNode::Form::kPassedOver) node->form = ListNode::Form::kUntried;
   before_change(node);
   NodeStorage storage{*this, node};
   const size_t to = node->view().skip(at, removed);
@@ -250,6 +185,7 @@ ListNode* List::split(ListNode* node, size_t at) {
   set_pack(added, 0, kEmptyBytes + run.bytes(), moved);
   *run.write(added->pack() + kHeaderBytes) = listpack::kEnd;
   splice(node, at, moved, listpack::Nothing());
+  added->form = node->form;
   link_before(added, next(node));
   elements_ += moved;
   fit_block(node);
@@ -257,6 +193,13 @@ ListNode* List::split(ListNode* node, size_t at) {
 }
 
 void List::insert(Location location, const Element& element) {
+  if (!uses_compression()) return insert_into_plain(location, element);
+  ListNode* const anchor = anchor_before(location.node);
+  insert_into_plain({expand(location.node), location.at}, element);
+  close_edit(anchor);
+}
+
+void List::insert_into_plain(Location location, const Element& element) {
   ListNode* right = location.node;
   const size_t bytes = element.bytes();
   if (fits(right, bytes)) return splice(right, location.at, 0, element);
@@ -269,7 +212,7 @@ void List::insert(Location location, const Element& element) {
     right = location.at == view.end() ? next(left) : split(left, location.at);
     left = right != nullptr ? previous(right) : tail_;  // split() may have moved it
   }
-  if (left != nullptr && fits(left, bytes)) return splice(left, left->view().end(), 0, element);
+  if (left != nullptr && fits(left, bytes)) return splice(left, left->pack_bytes() - 1, 0, element);
   if (right != nullptr && fits(right, bytes)) return splice(right, kHeaderBytes, 0, element);
   ListNode* added = new_node(kEmptyBytes + bytes);
   set_pack(added, 0, kEmptyBytes + bytes, 1);
@@ -279,6 +222,13 @@ void List::insert(Location location, const Element& element) {
 }
 
 void List::replace(Location location, const Element& element) {
+  if (!uses_compression()) return replace_in_plain(location, element);
+  ListNode* const anchor = anchor_before(location.node);
+  replace_in_plain({expand(location.node), location.at}, element);
+  close_edit(anchor);
+}
+
+void List::replace_in_plain(Location location, const Element& element) {
   ListNode* node = location.node;
   const View view = node->view();
   const size_t old_bytes = view.next(location.at) - location.at;
@@ -286,7 +236,7 @@ void List::replace(Location location, const Element& element) {
       view.bytes() - old_bytes + element.bytes() <= pack_bytes_max() || view.stored_count() == 1;
   if (!stays) {
     splice(node, location.at, 1, listpack::Nothing());
-    return insert({node, location.at}, element);
+    return insert_into_plain({node, location.at}, element);
   }
   splice(node, location.at, 1, element);
   fit_block(node);
@@ -310,84 +260,78 @@ void List::pop_some(ListEnd end, size_t count) {
   elements_ -= count;
 }
 
+// Drops the nodes that a pop of `count` elements empties. Returns how many are left to pop.
+[[gnu::noinline]] size_t List::pop_nodes(ListEnd end, size_t count) {
+  const size_t plain_before = plain_nodes();
+  while (count > 0 && count >= end_node(end)->elements()) {
+    count -= end_node(end)->elements();
+    elements_ -= end_node(end)->elements();
+    drop(end_node(end));
+  }
+  expand_at(end, plain_before);
+  return count;
+}
+
 void List::pop(ListEnd end, size_t count) {
   DEBUG_ASSERT(count <= elements_);
-  while (count > 0) {
-    ListNode* node = end == ListEnd::kFront ? head_ : tail_;
-    const size_t own = node->elements();
-    if (count < own) return pop_some(end, count);
-    drop(node);
-    elements_ -= own;
-    count -= own;
-  }
+  if (count > 0 && count >= end_node(end)->elements()) count = pop_nodes(end, count);
+  if (count > 0) pop_some(end, count);
 }
 
-// Two neighbours become one if that is half full at most. True: `node` is gone.
-bool List::merge_into_previous(ListNode* node) {
+// Two neighbours become one if that is half full at most.
+void List::merge_into_previous(ListNode* node) {
   ListNode* into = previous(node);
-  if (into == nullptr) return false;
-  const View view = node->view();
-  const size_t bytes = view.bytes() - kEmptyBytes, count = view.stored_count();
-  if (into->view().bytes() + bytes > pack_bytes_max() / 2 || !fits(into, bytes, count))
-    return false;
-  splice(into, into->view().end(), 0, view.all());
+  if (into == nullptr) return;
+  const size_t bytes = node->pack_bytes() - kEmptyBytes, count = node->elements();
+  if (into->pack_bytes() + bytes > pack_bytes_max() / 2 || !fits(into, bytes, count)) return;
+  node = expand(node);
+  splice(into, into->pack_bytes() - 1, 0, node->view().all());
+  if (node->form == ListNode::Form::kExpanded) into->form = node->form;  // Z9
+  if (next_to_repack_ == node) next_to_repack_ = into;
   elements_ -= count;
   drop(node);
-  return true;
 }
 
-size_t List::erase_equal(const Element& element, ListEnd from, size_t limit) {
+// The node may go, or merge with its neighbour towards `from`. Its other neighbour is not touched.
+size_t List::erase_in_node(ListNode* node, const Element& element, ListEnd from, size_t limit) {
   const bool forward = from == ListEnd::kFront;
-  size_t erased = 0;
-  ListNode* node = forward ? head_ : tail_;
-  while (node != nullptr && erased < limit) {
-    if (is_observed() && node->view().find(element, kHeaderBytes, 0) != listpack::kNone)
-      before_change(node);
-    NodeStorage storage{*this, node};
-    const size_t here = listpack::erase_equal(storage, element, forward, limit - erased);
-    if (here > 0 && inner(node)) NodeTree::add_elements(node, -static_cast<int64_t>(here));
-    elements_ -= here;
-    erased += here;
-    ListNode* following = forward ? next(node) : previous(node);
-    if (node->view().empty()) {
-      drop(node);
-    } else if (here > 0) {
-      fit_block(node);
-      ListNode* merged = forward ? node : next(node);  // with the one that was looked at before
-      if (merged != nullptr) merge_into_previous(merged);
-    }
-    node = following;
+  if (node->is_compressed() || is_observed()) {
+    compression::BlockLease lease;
+    lease.bypass_cache();
+    if (node->read(lease).find(element, kHeaderBytes, 0) == listpack::kNone) return 0;
+    node = expand(node);
+    before_change(node);
   }
+  NodeStorage storage{*this, node};
+  const size_t erased = listpack::erase_equal(storage, element, forward, limit);
+  if (erased == 0) return 0;
+  if (inner(node)) NodeTree::add_elements(node, -static_cast<int64_t>(erased));
+  elements_ -= erased;
+  if (node->view().empty()) {
+    drop(node);
+    return erased;
+  }
+  fit_block(node);
+  if (ListNode* merged = forward ? node : next(node)) merge_into_previous(merged);
   return erased;
 }
 
-// -- whole lists
-
-bool List::free_some(size_t elements) {
-  size_t freed = 0;
-  while (freed < elements) {
-    ListNode* node = head_ != nullptr ? head_ : tail_;
-    if (node == tail_) tail_ = nullptr;
-    if (node == head_) head_ = nullptr;
-    if (node == nullptr) node = tree_.take_first();
-    if (node == nullptr) return false;
-    freed += node->elements();
-    release(reinterpret_cast<char*>(node), node->block_bytes);
+size_t List::erase_equal(const Element& element, ListEnd from, size_t limit) {
+  const ListEnd other_end = from == ListEnd::kFront ? ListEnd::kBack : ListEnd::kFront;
+  const size_t plain_before = plain_nodes();
+  size_t erased = 0;
+  for (ListNode* node = end_node(from); node != nullptr && erased < limit;) {
+    ListNode* const following = inward(node, from);
+    const size_t here = erase_in_node(node, element, from, limit - erased);
+    if (here > 0 && following != nullptr) {
+      if (ListNode* const edited = inward(following, other_end)) close(edited);
+    }
+    erased += here;
+    node = following;
   }
-  return true;
-}
-
-Collection* List::copy(CollectionHeap& to) const {
-  auto* copied = new List(to, limit_);
-  for (ListNode* node = head_; node != nullptr; node = next(node)) {
-    const View view = node->view();
-    ListNode* own = copied->new_node(view.bytes());
-    memcpy(own->pack(), view.pack().data(), view.bytes());
-    copied->link_before(own, nullptr);
-  }
-  copied->elements_ = elements_;
-  copied->is_listpack_ = is_listpack_;
-  return copied;
+  expand_at(from, plain_before);
+  expand_at(other_end, plain_before);
+  return erased;
 }
 
 // -- OBJECT ENCODING
@@ -396,7 +340,7 @@ bool List::fits_listpack(const Limit& limit, size_t more_bytes, size_t more_elem
   if (elements_ + more_elements > limit.elements) return false;
   size_t bytes = kEmptyBytes + more_bytes;
   for (ListNode* node = head_; node != nullptr && bytes <= limit.bytes; node = next(node))
-    bytes += node->view().bytes() - kEmptyBytes;
+    bytes += node->pack_bytes() - kEmptyBytes;
   return bytes <= limit.bytes;
 }
 

@@ -5,13 +5,13 @@
 // node. An element that is too large for a node gets its own node. The overhead is 48 + 7 bytes per
 // node, and 2 bytes per element.
 //
-// Nothing is compressed, so list-compress-depth has no effect.
+// Inner nodes may be compressed (list_compression.cc). The first and the last node never are.
 // Owner: the thread that holds the shard.
 #pragma once
 
 #include <atomic>
 
-#include "keyspace/values/block_collection.h"
+#include "keyspace/compression/compressible.h"
 #include "types/list/node_tree.h"
 #include "types/listpack/listpack.h"
 
@@ -19,7 +19,7 @@ namespace cobnut {
 
 enum class ListEnd : uint8_t { kFront, kBack };
 
-class List final : public BlockCollection {
+class List final : public CompressibleCollection {
  public:
   // Size limits for a node that holds more than one element.
   struct Limit {
@@ -33,7 +33,8 @@ class List final : public BlockCollection {
     packed_threshold_.store(bytes, std::memory_order_relaxed);
   }
 
-  List(CollectionHeap& heap, Limit limit) : BlockCollection(heap, sizeof(List)), limit_(limit) {}
+  List(CollectionHeap& heap, Limit limit)
+      : CompressibleCollection(heap, sizeof(List)), limit_(limit) {}
   ~List() override { ASSERT(head_ == nullptr); }
 
   size_t elements() const override { return elements_; }
@@ -62,6 +63,9 @@ class List final : public BlockCollection {
     size_t at;
   };
   Location find(size_t index) const;  // REQUIRES: index < elements()
+  // Returns the node of element number `*index`, and sets `*index` to its position in that node.
+  ListNode* find_node(size_t* index) const;
+  size_t nodes() const { return nodes_; }
   ListNode* first() const { return head_; }
   ListNode* last() const { return tail_; }
   ListNode* next(ListNode* node) const;  // returns nullptr after the last node
@@ -90,33 +94,59 @@ class List final : public BlockCollection {
   ListNode* new_node(size_t pack_bytes);
   void resize_block(ListNode*& node, size_t block_bytes);
   void fit_block(ListNode*& node);
+  void relink(const ListNode* old, ListNode* node);
+  void free_node(ListNode* node);
   void link_before(ListNode* node, ListNode* location);
   void unlink(ListNode* node);
   void drop(ListNode* node);
   bool inner(const ListNode* node) const { return node != head_ && node != tail_; }
+  ListNode* end_node(ListEnd end) const { return end == ListEnd::kFront ? head_ : tail_; }
+  ListNode* inward(ListNode* node, ListEnd from) const {
+    return from == ListEnd::kFront ? next(node) : previous(node);
+  }
 
   bool fits_listpack(const Limit& limit, size_t more_bytes, size_t more_elements) const;
   bool fits_one_node(const Limit& limit) const;
 
   size_t pack_bytes_max() const { return limit_.bytes - sizeof(ListNode); }
   bool fits(const ListNode* node, size_t bytes, size_t elements = 1) const {
-    const listpack::View view = node->view();
-    return view.bytes() + bytes <= pack_bytes_max() &&
-           view.stored_count() + elements <= limit_.elements;
+    return node->pack_bytes() + bytes <= pack_bytes_max() &&
+           node->elements() + elements <= limit_.elements;
   }
   ListNode* node_with_room(ListEnd end, size_t bytes);
   size_t room_for_new(size_t bytes) const;
   template <typename Source>
   void splice(ListNode*& node, size_t at, size_t removed, const Source& source);
   ListNode* split(ListNode* node, size_t at);
+  void insert_into_plain(Location location, const listpack::Element& element);
+  void replace_in_plain(Location location, const listpack::Element& element);
   void pop_some(ListEnd end, size_t count);
-  bool merge_into_previous(ListNode* node);
+  size_t pop_nodes(ListEnd end, size_t count);
+  void merge_into_previous(ListNode* node);
+  size_t erase_in_node(ListNode* node, const listpack::Element& element, ListEnd from,
+                       size_t limit);
+
+  // -- defined in list_compression.cc
+  ListNode* compress(ListNode* node, Effort effort);
+  ListNode* expand(ListNode* node);
+  ListNode* move_node(ListNode* old, std::span<char> block, ListNode::Form form);
+  ListNode* close(ListNode* node);
+  bool is_near_end(ListNode* node) const;
+  size_t plain_nodes() const { return nodes_ - compressed_blocks(); }
+  void compress_behind(ListEnd end);
+  void expand_at(ListEnd end, size_t plain_nodes_max);
+  ListNode* anchor_before(ListNode* node) const;
+  void close_edit(ListNode* anchor);
+  void rewind_repacking() override { next_to_repack_ = head_; }
+  Repacked repack_next(bool may_grow) override;
 
   ListNode* head_ = nullptr;
   ListNode* tail_ = nullptr;  // equals head_ if there is only one node
   NodeTree tree_;             // the nodes between head_ and tail_
+  ListNode* next_to_repack_ = nullptr;
   size_t elements_ = 0;
   const Limit limit_;
+  uint32_t nodes_ = 0;
   bool is_listpack_ = true;
   static inline std::atomic<uint32_t> packed_threshold_{UINT32_MAX};
 };

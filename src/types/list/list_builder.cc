@@ -8,21 +8,28 @@ ListBuilder::~ListBuilder() {
   if (list_ != nullptr) heap_.discard(list_);
 }
 
+List& ListBuilder::list() {
+  if (list_ != nullptr) return *list_;
+  list_ = new List(heap_, limit_);
+  list_->set_plain_depth(plain_depth_);
+  list_->set_loading(true);
+  return *list_;
+}
+
 bool ListBuilder::add(const listpack::Element& element) {
   if (element.bytes() > listpack::kBytesMax - listpack::kEmptyBytes) return false;
-  if (list_ == nullptr) list_ = new List(heap_, limit_);
-  list_->push(ListEnd::kBack, element);
+  list().push(ListEnd::kBack, element);
   return true;
 }
 
 bool ListBuilder::add_pack(listpack::View pack) {
-  if (list_ == nullptr) list_ = new List(heap_, limit_);
-  if (!list_->fits_a_node(pack)) return false;
+  if (!list().fits_a_node(pack)) return false;
   list_->adopt(pack);
   return true;
 }
 
 Value ListBuilder::take(std::string* bytes) {
+  list_->set_loading(false);
   list_->choose_encoding(limit_);
   Value value = {.type = Type::kList, .encoding = Encoding::kQuicklist, .collection = list_};
   const listpack::View pack = list_->first()->view();

@@ -11,7 +11,8 @@ namespace cobnut {
 
 class ListBuilder {
  public:
-  ListBuilder(CollectionHeap& heap, List::Limit limit) : heap_(heap), limit_(limit) {}
+  ListBuilder(CollectionHeap& heap, List::Limit limit, size_t plain_depth)
+      : heap_(heap), limit_(limit), plain_depth_(plain_depth) {}
   ~ListBuilder();
   ListBuilder(const ListBuilder&) = delete;
   ListBuilder& operator=(const ListBuilder&) = delete;
@@ -34,8 +35,11 @@ class ListBuilder {
                                 Event event);
 
  private:
+  List& list();  // creates it at the first call
+
   CollectionHeap& heap_;
   const List::Limit limit_;
+  const size_t plain_depth_;
   List* list_ = nullptr;
 };
 

@@ -7,7 +7,9 @@
 #include <iterator>
 #include <random>
 #include <string>
+#include <vector>
 
+#include "keyspace/testing/test_blocks.h"
 #include "memory/large.h"
 
 namespace cobnut {
@@ -22,7 +24,9 @@ struct Fixture {
   CollectionHeap heap{large_allocator(AllocatorKind::kPooled)};
   List* list;
 
-  explicit Fixture(List::Limit limit) : list(new List(heap, limit)) {}
+  explicit Fixture(List::Limit limit, size_t plain_depth = 0) : list(new List(heap, limit)) {
+    list->set_plain_depth(plain_depth);
+  }
   ~Fixture() {
     heap.discard(list);
     while (heap.free_step()) {
@@ -34,7 +38,14 @@ struct Fixture {
 std::string text_at(const List& list, size_t index) {
   const List::Location location = list.find(index);
   char digits[kIntTextMax];
-  return std::string(location.node->view().get(location.at).text(digits));
+  compression::BlockLease lease;
+  return std::string(location.node->read(lease).get(location.at).text(digits));
+}
+
+List::Location location_after(const List& list, size_t index) {
+  const List::Location location = list.find(index);
+  compression::BlockLease lease;
+  return {location.node, location.node->read(lease).next(location.at)};
 }
 
 void check_equal(const List& list, const Model& model, List::Limit limit) {
@@ -42,10 +53,15 @@ void check_equal(const List& list, const Model& model, List::Limit limit) {
   Model read;
   char digits[kIntTextMax];
   const ListNode* before = nullptr;
+  size_t nodes = 0, compressed = 0;
+  compression::BlockLease lease;
   for (ListNode* node = list.first(); node != nullptr; node = list.next(node)) {
-    const View view = node->view();
+    const View view = node->read(lease);
+    nodes++;
+    compressed += node->is_compressed() ? 1 : 0;
+    REQUIRE((view.bytes() == node->pack_bytes() && view.count() == node->elements()));  // Z10
     REQUIRE(listpack::valid(view.pack()));
-    REQUIRE(node->begin + view.bytes() <= node->capacity());
+    if (!node->is_compressed()) REQUIRE(node->begin + view.bytes() <= node->capacity());
     CHECK(view.count() > 0);
     CHECK(view.count() <= limit.elements);
     // Redis's limit, which excludes our node header.
@@ -56,6 +72,8 @@ void check_equal(const List& list, const Model& model, List::Limit limit) {
       read.emplace_back(view.read(&at).text(digits));
   }
   CHECK(list.last() == before);
+  CHECK(list.nodes() == nodes);
+  CHECK(list.compressed_blocks() == compressed);
   REQUIRE(read == model);
 }
 
@@ -105,13 +123,28 @@ void adopt_node(List& list, Model& model, List::Limit limit, std::mt19937& rando
   for (size_t at = node.first(); at != node.end();) model.emplace_back(node.read(&at).text(digits));
 }
 
-void random_walk(uint32_t seed, List::Limit limit, int steps) {
+// With every block compressed that may be, only the depth and one waiting node stay plain.
+void check_forms(const List& list) {
+  const size_t depth = list.plain_depth();
+  size_t index = 0;
+  for (ListNode* node = list.first(); node != nullptr; node = list.next(node), index++) {
+    const size_t distance = std::min(index, list.nodes() - 1 - index);
+    if (distance == 0) REQUIRE(!node->is_compressed());  // Z7
+    if (list.needs_repacking()) continue;
+    if (depth == 0 || distance > depth) REQUIRE(node->is_compressed() == (depth > 0));
+  }
+}
+
+// `depths`: the plain depth takes these values in turn, while the walk runs between the operations.
+void random_walk(uint32_t seed, List::Limit limit, int steps, std::vector<size_t> depths = {0}) {
   std::mt19937 random(seed);
   Fixture f(limit);
   List& list = *f.list;
   Model model;
   const auto model_at = [&](size_t i) { return model.begin() + static_cast<ptrdiff_t>(i); };
   for (int step = 0; step < steps; step++) {
+    list.set_plain_depth(depths[static_cast<size_t>(step) / 700 % depths.size()]);
+    list.repack_some(random() % 4 != 0);
     const std::string text = random_text(random);
     const Element element{Bytes(text)};
     const uint32_t phase = static_cast<uint32_t>(step) / 500 % 4;  // growth, all, all, shrinking
@@ -136,13 +169,10 @@ void random_walk(uint32_t seed, List::Limit limit, int steps) {
         list.insert(list.find(index), element);
         model.insert(model_at(index), text);
         break;
-      case 7: {  // after an element
-        List::Location location = list.find(index);
-        location.at = location.node->view().next(location.at);
-        list.insert(location, element);
+      case 7:
+        list.insert(location_after(list, index), element);
         model.insert(model_at(index + 1), text);
         break;
-      }
       case 8:
       case 9:
         list.replace(list.find(index), element);
@@ -171,6 +201,7 @@ void random_walk(uint32_t seed, List::Limit limit, int steps) {
     }
     if (step % 50 == 0) check_equal(list, model, limit);
     REQUIRE(list.elements() == model.size());
+    if (depths.size() > 1) check_forms(list);
   }
   check_equal(list, model, limit);
   check_copy(f, model, limit);
@@ -185,6 +216,17 @@ TEST_CASE("lists: random operations follow a deque") {
     random_walk(seed, {.bytes = 4096, .elements = 1}, 2000);
     random_walk(seed, List::limit_of(-2), 8000);
   }
+}
+
+TEST_CASE("lists: random operations follow a deque while nodes are compressed") {
+  for (uint32_t seed = 1; seed <= 3; seed++) {
+    random_walk(seed, {.bytes = 400, .elements = 32768}, 4000, {1});
+    const AllBlocksCompressed forced;
+    random_walk(seed, {.bytes = 200, .elements = 32768}, 6000, {1, 3, 0, 2, 1});
+    random_walk(seed, {.bytes = 1024, .elements = 7}, 4000, {2, 1, 1, 0, 5});
+    random_walk(seed, {.bytes = 4096, .elements = 1}, 2000, {0, 1, 2});
+  }
+  CHECK(block_totals().blocks == 0);
 }
 
 TEST_CASE("lists: queues and rotations keep their nodes few and full") {

@@ -51,19 +51,17 @@ ListCursor::ListCursor(const Entry& list, size_t index)
     : list_(static_cast<List*>(list.collection())),
       view_(list_ != nullptr ? Bytes() : list.bytes()),
       at_(listpack::kNone) {
-  if (list_ == nullptr) {
-    at_ = view_.at(static_cast<int64_t>(index));
-  } else {
-    const List::Location location = list_->find(index);
-    node_ = location.node;
-    view_ = node_->view();
-    at_ = location.at;
+  if (list_ != nullptr) {
+    node_ = list_->find_node(&index);
+    view_ = node_->read(lease_);
   }
+  at_ = view_.at(static_cast<int64_t>(index));
   DEBUG_ASSERT(!done());
 }
 
 bool ListValue::promote() {
   auto* list = new List(keyspace_.heap(), limit_);
+  list->set_plain_depth(keyspace_.plain_depths(db_, key_.bytes).list);
   if (!blob().empty()) list->adopt(blob());
   const Value value{.type = Type::kList, .encoding = Encoding::kQuicklist, .collection = list};
   if (keyspace_.reform(db_, key_, found_, value) == WriteResult::kOk) return true;

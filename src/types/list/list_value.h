@@ -13,7 +13,8 @@ namespace cobnut {
 // A list up to this size is stored as a blob inside its keyspace entry. Redis has no such encoding.
 constexpr size_t kListBlobBytesMax = kInlineValueMax;
 
-// An iterator over the elements of a list. Any change of the list invalidates it.
+// An iterator over the elements of a list. Any change of the list invalidates it. A value is valid
+// only until the cursor moves or is destroyed (Z8).
 class ListCursor {
  public:
   ListCursor(const Entry& list, size_t index);  // REQUIRES: `index` is in range
@@ -35,8 +36,10 @@ class ListCursor {
   template <typename Visit>
   void visit_forward(size_t count, const Visit& visit) {
     for (;;) {
-      for (const size_t end = view_.end(); count > 0 && at_ != end; count--)
-        visit(view_.read(&at_));
+      const listpack::View view = view_;  // Local copies can stay in registers.
+      size_t at = at_;
+      for (const size_t end = view.end(); count > 0 && at != end; count--) visit(view.read(&at));
+      at_ = at;
       if (count == 0) return;
       enter(list_->next(node_), ListEnd::kFront);
     }
@@ -48,7 +51,7 @@ class ListCursor {
     node_ = node;
     at_ = listpack::kNone;
     if (node == nullptr) return;
-    view_ = node->view();
+    view_ = node->read(lease_);
     at_ = end == ListEnd::kFront ? view_.first() : view_.last();
   }
 
@@ -56,6 +59,7 @@ class ListCursor {
   ListNode* node_ = nullptr;
   listpack::View view_;
   size_t at_;
+  compression::BlockLease lease_;
 };
 
 size_t list_size(const Entry* list);        // returns 0 for nullptr

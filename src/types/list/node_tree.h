@@ -7,14 +7,24 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "compression/block_cache.h"
 #include "types/listpack/listpack.h"
 
 namespace cobnut {
 
 // The header of a list node. Room for a listpack follows in the same allocation. The listpack
 // starts at offset `begin`, so elements can be added and removed at both ends without moving the
-// others.
+// others. A compressed node has only the header of its listpack there, and then the compressed form
+// of the whole listpack.
 struct ListNode {
+  enum class Form : uint8_t {
+    kUntried,     // plain, and new or edited since compression was last considered
+    kPassedOver,  // plain, because it did not shrink or was skipped
+    kExpanded,    // plain, but it was compressed before
+    kCompressed,
+  };
+  static constexpr size_t kCompressedAt = 48 + listpack::kHeaderBytes;  // offset in the allocation
+
   ListNode* parent;
   ListNode* left;
   ListNode* right;
@@ -22,17 +32,36 @@ struct ListNode {
   uint32_t priority;        // treap priority, never less than a child's
   uint32_t block_bytes;     // size of the allocation, including this header
   uint32_t begin;           // offset of the listpack in room()
-  uint32_t unused;
+  Form form;
 
   char* room() { return reinterpret_cast<char*>(this + 1); }
   size_t capacity() const { return block_bytes - sizeof(ListNode); }
   char* pack() { return room() + begin; }
+  size_t pack_bytes() const { return stored_pack().bytes(); }
+  size_t elements() const { return stored_pack().stored_count(); }
+  bool is_compressed() const { return form == Form::kCompressed; }
+
   listpack::View view() const {
+    DEBUG_ASSERT(!is_compressed());
+    return stored_pack();
+  }
+  // Returns the listpack in either form. `lease` keeps the copy of a compressed one alive (Z8).
+  listpack::View read(compression::BlockLease& lease) const {
+    if (is_compressed()) [[unlikely]]
+      return listpack::View(lease.open(compressed()));
+    return stored_pack();
+  }
+  compression::CompressedBlock compressed() const {
+    DEBUG_ASSERT(is_compressed());
+    return compression::CompressedBlock(reinterpret_cast<const char*>(this) + kCompressedAt);
+  }
+
+ private:
+  listpack::View stored_pack() const {
     return listpack::View(reinterpret_cast<const char*>(this + 1) + begin);
   }
-  size_t elements() const { return view().stored_count(); }
 };
-static_assert(sizeof(ListNode) == 48);
+static_assert(sizeof(ListNode) + listpack::kHeaderBytes == ListNode::kCompressedAt);
 
 class NodeTree {
  public:

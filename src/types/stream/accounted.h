@@ -2,18 +2,22 @@
 // memory that is accounted to the stream.
 #pragma once
 
-#include "keyspace/values/block_collection.h"
+#include "keyspace/compression/compressible.h"
 
 namespace cobnut {
 
-class AccountedCollection : public BlockCollection {
+class AccountedCollection : public CompressibleCollection {
  public:
   using Collection::allocate;
   using Collection::reallocate;
   using Collection::release;
+  using CompressibleCollection::allocate_compressed;
+  using CompressibleCollection::count_compressed;
+  using CompressibleCollection::Effort;
+  using CompressibleCollection::uncount_compressed;
 
  protected:
-  using BlockCollection::BlockCollection;
+  using CompressibleCollection::CompressibleCollection;
 };
 
 }  // namespace cobnut

@@ -39,7 +39,7 @@ bool StreamValue::append(StreamId id, std::span<const Bytes> pairs, const Stream
   if (bytes > listpack::kBytesMax) return false;
   const Blocks::Cursor tail = blocks_.last();
   const bool appended = tail && !full(*tail, bytes, limits) &&
-                        append_to_block(*this, *tail, tail_id_, id, pairs, capacity_max(limits));
+                        append_to_last_block(*tail, id, pairs, capacity_max(limits));
   if (!appended) {
     if (tail) trim_capacity(*this, *tail);
     if (!append_block(id, pairs, capacity_max(limits))) return false;
@@ -50,6 +50,13 @@ bool StreamValue::append(StreamId id, std::span<const Bytes> pairs, const Stream
   last_id_ = id;
   if (length_ == 1) first_id_ = id;
   return true;
+}
+
+bool StreamValue::append_to_last_block(StreamBlock& block, StreamId id,
+                                       std::span<const Bytes> pairs, size_t capacity_max) {
+  if (block.is_compressed()) [[unlikely]]
+    expand_block(*this, block);
+  return append_to_block(*this, block, tail_id_, id, pairs, capacity_max);
 }
 
 // A block that begins with this entry.
@@ -65,6 +72,7 @@ bool StreamValue::append_block(StreamId id, std::span<const Bytes> pairs, size_t
     return false;
   }
   blocks_.insert(*this, block);
+  if (plain_depth() != 0) compress_previous_block();
   return true;
 }
 
@@ -75,7 +83,7 @@ bool StreamValue::remove(StreamId id) {
   reader.seek(id);
   StreamEntry entry;
   if (!reader.next(&entry) || entry.id != id || entry.deleted()) return false;
-  mark_deleted(*this, *block, reader.offset(entry));
+  reader.delete_entry(*this, *block, entry);
   if (block->header().live == 0) drop_block(block);
   length_--;
   max_deleted_id_ = std::max(max_deleted_id_, id);
@@ -90,6 +98,14 @@ void StreamValue::drop_block(Blocks::Cursor block) {
   if (!next) tail_id_ = previous ? last_of_block(*previous) : StreamId{};
   free_block(*this, *block);
   blocks_.erase(*this, block->first);
+}
+
+// The next block usually tells that, so that this one need not be read.
+bool StreamValue::ends_before(Blocks::Cursor block, StreamId id) const {
+  Blocks::Cursor next = block;
+  next.next();
+  if (!next) return tail_id_ < id;
+  return next->first <= id || (block->first < id && last_of_block(*block) < id);
 }
 
 void StreamValue::set_last_id(StreamId id) {
@@ -128,8 +144,9 @@ void StreamValue::forget_deleted_from(StreamId id) {
   tail_id_ = last;
 }
 
-// REQUIRES: no entry that is there below `from`.
+// Ends a removal at the front. REQUIRES: no entry that is there below `from`.
 void StreamValue::find_first_id(StreamId from) {
+  if (compressed_blocks() > 0) expand_first_block();
   StreamEntry entry;
   Reader reader(*this, from, kStreamIdMax);
   first_id_ = reader.next(&entry) ? entry.id : StreamId{};
@@ -173,7 +190,7 @@ uint64_t StreamValue::trim(const StreamTrim& trim) {
     const uint64_t live = block->header().live;
     if (trim.limit != 0 && removed + live > static_cast<uint64_t>(trim.limit)) break;
     const bool whole = trim.by == StreamTrim::By::kLength ? length_ - live >= trim.length
-                                                          : last_of_block(*block) < trim.id;
+                                                          : ends_before(block, trim.id);
     if (!whole && trim.whole_blocks) break;
     uint64_t gone = live;
     if (!whole || acknowledged_only) {
@@ -225,7 +242,7 @@ size_t StreamValue::trim_block(StreamBlock& block, const StreamTrim& trim,
     if (entry.deleted()) continue;
     if (references != nullptr && references->any(entry.id)) continue;
     if (trim.references == StreamReferences::kDelete) drop_references(entry.id);
-    mark_deleted(*this, block, reader.offset(entry));
+    reader.delete_entry(*this, block, entry);
     gone++;
   }
   length_ -= gone;
@@ -238,17 +255,20 @@ bool StreamValue::has_entry_after(StreamId id) const {
   // A block has an entry that is there; what is last may be deleted.
   if (id < tail->first || tail->header().deleted == 0) return true;
   StreamEntry entry;
-  return Reader(*this, id.next(), kStreamIdMax).next(&entry);
+  Reader reader(*this, id.next(), kStreamIdMax);
+  return reader.next(&entry);
 }
 
 bool StreamValue::contains(StreamId id) const {
   StreamEntry entry;
-  return Reader(*this, id, id).next(&entry);
+  Reader reader(*this, id, id);
+  return reader.next(&entry);
 }
 
 StreamId StreamValue::last_entry_id() const {
   StreamEntry entry;
-  return Reader(*this, kStreamIdMin, kStreamIdMax, true).next(&entry) ? entry.id : StreamId{};
+  Reader reader(*this, kStreamIdMin, kStreamIdMax, true);
+  return reader.next(&entry) ? entry.id : StreamId{};
 }
 
 size_t StreamValue::count(StreamId first, StreamId last, size_t limit) const {
@@ -282,7 +302,7 @@ StreamValue::Reader::Reader(const StreamValue& stream, StreamId first, StreamId 
   backward ? reader_.seek_back(last) : reader_.seek(first);
 }
 
-bool StreamValue::Reader::next(StreamEntry* entry) {
+bool StreamValue::Reader::next(StreamEntry* entry) & {
   while (block_) {
     while (backward_ ? reader_.previous(entry) : reader_.next(entry)) {
       if (backward_ ? entry->id < first_ : entry->id > last_) return false;
@@ -442,6 +462,7 @@ bool StreamValue::add_block(StreamId first, Bytes pack) {
   length_ += block.header().live;
   tail_id_ = last_of_block(block);
   blocks_.insert(*this, block);
+  if (plain_depth() != 0) compress_previous_block();
   return true;
 }
 
@@ -498,6 +519,7 @@ Collection* StreamValue::copy(CollectionHeap& to) const {
   copied->first_id_ = first_id_;
   copied->max_deleted_id_ = max_deleted_id_;
   copied->tail_id_ = tail_id_;
+  copy_depth_to(*copied);
   return copied;
 }
 

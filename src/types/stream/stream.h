@@ -2,7 +2,8 @@
 // them. Entries are packed into blocks (stream_block.h), which a B+tree indexes by id.
 // stream-node-max-bytes and stream-node-max-entries limit a block. An entry with a short value has
 // 2 to 4 bytes of overhead. An append, a lookup by id and an operation on one pending entry take
-// O(log n), plus a few steps within one block.
+// O(log n), plus a few steps within one block. Inner blocks may be compressed
+// (stream_compression.cc).
 //
 // A stream is always a Collection and never a blob. Its key is not removed when it becomes empty.
 // Owner: the thread that holds the stream's shard.
@@ -86,7 +87,9 @@ class StreamValue final : public AccountedCollection {
   class Reader {
    public:
     Reader(const StreamValue& stream, StreamId first, StreamId last, bool backward = false);
-    bool next(StreamEntry* entry);
+    // The entry is valid until the next call, and no longer than the reader (Z8). In a stream
+    // without compressed blocks it is valid until the stream changes.
+    bool next(StreamEntry* entry) &;
 
    private:
     Blocks::Cursor block_;  // the block that reader_ is reading
@@ -157,7 +160,10 @@ class StreamValue final : public AccountedCollection {
 
  private:
   bool append_block(StreamId id, std::span<const Bytes> pairs, size_t capacity_max);
+  bool append_to_last_block(StreamBlock& block, StreamId id, std::span<const Bytes> pairs,
+                            size_t capacity_max);
   void find_first_id(StreamId from);
+  bool ends_before(Blocks::Cursor block, StreamId id) const;
   void drop_block(Blocks::Cursor block);
   void forget_deleted_from(StreamId id);
   class AscendingReferences;
@@ -166,6 +172,12 @@ class StreamValue final : public AccountedCollection {
   void drop_references(const StreamBlock& block);
   bool has_deleted_from(StreamId id) const;
 
+  // -- defined in stream_compression.cc
+  void compress_previous_block();
+  void expand_first_block();
+  void rewind_repacking() override { next_to_repack_ = {}; }
+  Repacked repack_next(bool may_grow) override;
+
   Blocks blocks_;
   Groups groups_;
   Producers* producers_ = nullptr;  // allocated from this stream's memory
@@ -173,6 +185,7 @@ class StreamValue final : public AccountedCollection {
   uint64_t entries_added_ = 0;
   StreamId last_id_, first_id_, max_deleted_id_;
   StreamId tail_id_;  // id of the last entry in the last block, even if that entry is deleted
+  StreamId next_to_repack_;
 };
 
 }  // namespace cobnut

@@ -220,6 +220,7 @@ bool create_block(AccountedCollection& memory, StreamId first, std::span<const B
 
 bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
                      std::span<const Bytes> pairs, size_t capacity_max) {
+  DEBUG_ASSERT(!block.is_compressed());
   memory.before_change(block.data);
   reserve(memory, block, bytes_max(pairs), capacity_max);
   EntryWriter entry(block, last);
@@ -241,24 +242,27 @@ bool append_values(AccountedCollection& memory, StreamBlock& block, StreamId las
 
 void trim_capacity(AccountedCollection& memory, StreamBlock& block) {
   const size_t bytes = block_class(block.header().bytes);
-  if (bytes < block.header().capacity) resize(memory, block, bytes);
+  if (bytes < block.header().capacity && !block.is_compressed()) resize(memory, block, bytes);
 }
 
 void free_block(AccountedCollection& memory, StreamBlock& block) {
   memory.before_change(block.data);
+  if (block.is_compressed()) memory.uncount_compressed(block.compressed());
   memory.release(block.data, block.header().capacity);
   block.data = nullptr;
 }
 
 StreamBlock copy_block(AccountedCollection& to, const StreamBlock& block) {
-  const size_t bytes = block.header().bytes;
+  const size_t bytes = block.is_compressed() ? block.header().capacity : block.header().bytes;
+  if (block.is_compressed()) to.count_compressed(block.compressed());
   StreamBlock copy{.first = block.first, .data = to.allocate(bytes)};
   memcpy(copy.data, block.data, bytes);
   copy.header().capacity = static_cast<uint32_t>(bytes);
   return copy;
 }
 
-void mark_deleted(AccountedCollection& memory, StreamBlock& block, size_t offset) {
+void mark_deleted(AccountedCollection& memory, const StreamBlock& block, size_t offset) {
+  DEBUG_ASSERT(!block.is_compressed());
   memory.before_change(block.data);
   char* head = block.data + offset;
   DEBUG_ASSERT((byte_at(head) & kDeleted) == 0);
@@ -313,8 +317,14 @@ const char* skip_values(const char* at, size_t first_bytes, size_t fields) {
 
 void BlockReader::open(const StreamBlock& block) {
   data_ = block.data;
+  end_ = plain_end_ = data_ + block.header().bytes;
+  deleted_bitmap_ = nullptr;
+  if (block.is_compressed()) [[unlikely]] {
+    data_ = plain_end_ = lease_.open(block.compressed());
+    end_ = data_ + block.header().bytes;
+    deleted_bitmap_ = block.deleted_bitmap();
+  }
   first_ = block.first;
-  end_ = data_ + block.header().bytes;
   const Master master = master_of(data_);
   names_ = at_ = master.names;
   fields_ = master.fields;
@@ -345,12 +355,29 @@ const char* BlockReader::read(const char* at, StreamId before, bool group,
   return skip_values(at, small, fields_);
 }
 
-bool BlockReader::next(StreamEntry* entry) {
-  if (at_ == end_) return false;
+[[gnu::always_inline]] inline void BlockReader::read_next(StreamEntry* entry) {
   const bool group = next_index_++ % kGroup == 0;
   at_ = read(at_, group ? first_ : previous_id_, group, entry);
   previous_id_ = entry->id;
+}
+
+bool BlockReader::next(StreamEntry* entry) {
+  if (at_ >= plain_end_) [[unlikely]]
+    return at_ != end_ && next_compressed(entry);
+  read_next(entry);
   return true;
+}
+
+[[gnu::noinline]] bool BlockReader::next_compressed(StreamEntry* entry) {
+  read_next(entry);
+  entry->deleted_ |= has_bit(deleted_bitmap_, next_index_ - 1);
+  return true;
+}
+
+void BlockReader::delete_entry(AccountedCollection& memory, const StreamBlock& block,
+                               const StreamEntry& entry) const {
+  block.is_compressed() ? mark_deleted_in_bitmap(memory, block, next_index_ - 1)
+                        : mark_deleted(memory, block, offset(entry));
 }
 
 BlockReader::Group BlockReader::last_group() const {
@@ -427,6 +454,8 @@ bool BlockReader::previous(StreamEntry* entry) {
   const bool group = left_ == 0;
   const StreamId before = group ? first_ : StreamId{placed_[left_ - 1].ms, placed_[left_ - 1].seq};
   read(placed_[left_].at, before, group, entry);
+  if (deleted_bitmap_ != nullptr) [[unlikely]]
+    entry->deleted_ |= has_bit(deleted_bitmap_, group_.index + left_);
   return true;
 }
 

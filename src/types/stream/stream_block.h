@@ -25,6 +25,10 @@
 // group adds 4 bytes, and a block adds 24 plus its field names. A deleted entry is only marked. The
 // block is freed when all its entries are deleted.
 //
+// A compressed block has a bit for each entry, which is set if that was deleted after compression:
+//
+//   header | bitmap | compressed form of the whole plain block, with the header that it had then
+//
 // The header also tracks the size that the block would have as a Redis listpack
 // (stream_listpack.h). Redis's limits apply to that size, so blocks end, and are trimmed, where
 // they would in Redis. Any thread may call these functions, and they allocate only from their
@@ -33,6 +37,7 @@
 
 #include <span>
 
+#include "compression/block_cache.h"
 #include "types/stream/accounted.h"
 #include "types/stream/packed_text.h"
 #include "types/stream/stream_id.h"
@@ -40,8 +45,10 @@
 namespace cobnut {
 
 struct BlockHeader {
+  static constexpr uint32_t kCompressed = UINT32_MAX;  // the last_group of a compressed block
+
   uint32_t capacity;    // bytes allocated
-  uint32_t bytes;       // bytes used, including this header
+  uint32_t bytes;       // bytes used while the block is plain, including this header
   uint32_t live;        // number of entries that are not deleted
   uint32_t deleted;     // number of entries that are marked as deleted
   uint32_t last_group;  // offset of the last group of entries, or 0 if the block is empty
@@ -56,9 +63,19 @@ struct StreamBlock {
 
   BlockHeader& header() const { return *reinterpret_cast<BlockHeader*>(data); }
   size_t pack_bytes() const;  // returns the size that the block would have as a Redis listpack
+
+  bool is_compressed() const { return header().last_group == BlockHeader::kCompressed; }
+  // These two REQUIRE is_compressed().
+  char* deleted_bitmap() const { return data + sizeof(BlockHeader); }
+  compression::CompressedBlock compressed() const;
 };
 
-// A view of one entry in a block. Any change of the block invalidates it.
+inline bool has_bit(const char* bitmap, size_t index) {
+  return (packed::byte_at(bitmap + index / 8) >> index % 8 & 1) != 0;
+}
+
+// A view of one entry in a block. Any change of the block invalidates it. It is valid only
+// until its reader opens another block or is destroyed (Z8).
 class StreamEntry {
  public:
   StreamId id;
@@ -102,7 +119,8 @@ class BlockReader {
 
   BlockReader() = default;
   explicit BlockReader(const StreamBlock& block) { open(block); }
-  void open(const StreamBlock& block);  // resets the reader, and points it at `block`
+  void open(const StreamBlock& block);            // resets the reader, and points it at `block`
+  void bypass_cache() { lease_.bypass_cache(); }  // for a scan that will not come back
 
   // Makes next() start at the first entry whose id is >= `id`. Call it before the first next().
   void seek(StreamId id);
@@ -121,6 +139,9 @@ class BlockReader {
 
   // Returns the offset of the entry's head byte in the block, for mark_deleted().
   size_t offset(const StreamEntry& entry) const { return static_cast<size_t>(entry.head_ - data_); }
+  // Marks the live entry that next() has just returned as deleted. `block` is the one being read.
+  void delete_entry(AccountedCollection& memory, const StreamBlock& block,
+                    const StreamEntry& entry) const;
 
  private:
   struct Group {
@@ -133,15 +154,21 @@ class BlockReader {
   // Returns the last group whose first id is <= `id`, or else the first group.
   Group group_of(StreamId id) const;
   const char* read(const char* at, StreamId before, bool group, StreamEntry* entry) const;
+  void read_next(StreamEntry* entry);
+  bool next_compressed(StreamEntry* entry);
   void fill(const Group& group);
 
   const char* data_ = nullptr;
   const char* names_ = nullptr;
   size_t fields_ = 0;
   StreamId first_;
+  const char* deleted_bitmap_ = nullptr;  // nullptr unless the block is compressed
+  compression::BlockLease lease_;
   // State for reading forward.
   const char* at_ = nullptr;  // start of the next entry
   const char* end_ = nullptr;
+  // end_ in a plain block, and data_ in a compressed one. So one test in next() serves for both.
+  const char* plain_end_ = nullptr;
   size_t next_index_ = 0;
   StreamId previous_id_;
   // Entries can only be decoded forward. So reading backward first records the position and id of
@@ -162,7 +189,8 @@ bool create_block(AccountedCollection& memory, StreamId first, std::span<const B
                   size_t step, size_t capacity, StreamBlock* block);
 // Appends an entry. `pairs` alternates fields and values. Returns false, and adds nothing, if the
 // block would exceed the maximum size of a listpack.
-// REQUIRES: `last` is the block's last id, and id > last. In an empty block, id >= block.first.
+// REQUIRES: the block is plain, `last` is its last id, and id > last. In an empty block,
+// id >= block.first.
 bool append_to_block(AccountedCollection& memory, StreamBlock& block, StreamId last, StreamId id,
                      std::span<const Bytes> pairs, size_t capacity_max);
 // The same for an entry with the master fields. REQUIRES: there is one value for each of them, and
@@ -174,8 +202,17 @@ void trim_capacity(AccountedCollection& memory, StreamBlock& block);
 void free_block(AccountedCollection& memory, StreamBlock& block);
 StreamBlock copy_block(AccountedCollection& to, const StreamBlock& block);
 // Marks the live entry at `offset` as deleted. The offset comes from BlockReader::offset().
-void mark_deleted(AccountedCollection& memory, StreamBlock& block, size_t offset);
+// REQUIRES: the block is plain.
+void mark_deleted(AccountedCollection& memory, const StreamBlock& block, size_t offset);
 // Returns the id of the block's last entry, even if that entry is deleted.
 StreamId last_of_block(const StreamBlock& block);
+
+// -- defined in compressed_block.cc
+// Replaces a plain block by a compressed one, if that is worth it.
+void compress_block(AccountedCollection& memory, StreamBlock& block,
+                    AccountedCollection::Effort effort);
+// These two REQUIRE a compressed block. `index` counts its entries, including the deleted ones.
+void expand_block(AccountedCollection& memory, StreamBlock& block);
+void mark_deleted_in_bitmap(AccountedCollection& memory, const StreamBlock& block, size_t index);
 
 }  // namespace cobnut

@@ -1,11 +1,12 @@
 // Blocks from outside either are refused or can be read both ways, trimmed, deleted from and
-// appended to.
+// appended to. Half of the streams compress their inner blocks.
 #include <cstdio>
 #include <cstdlib>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "keyspace/testing/test_blocks.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_listpack.h"
 
@@ -78,6 +79,7 @@ void use(StreamValue& stream, std::minstd_rand* random) {
 void load_and_use(CollectionHeap& heap, const std::vector<std::pair<StreamId, std::string>>& blocks,
                   std::minstd_rand* random) {
   auto* stream = new StreamValue(heap);
+  stream->set_plain_depth((*random)() % 2);
   StreamId last;
   for (const auto& [first, pack] : blocks) {
     if (listpack::valid(pack) && stream->add_block(first, pack))
@@ -114,6 +116,7 @@ std::vector<std::pair<StreamId, std::string>> blocks_of(CollectionHeap& heap, co
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CollectionHeap heap(large_allocator(AllocatorKind::kPooled));
+  const AllBlocksCompressed forced;
   std::minstd_rand random(size == 0 ? 1u : data[0] + 1u);
   const std::string input(reinterpret_cast<const char*>(data), size);
   load_and_use(heap, {{{1, 1}, input}}, &random);

@@ -71,7 +71,9 @@ void add_entry(PackWriter& out, StreamId first, const StreamEntry& entry) {
 
 [[gnu::flatten]] std::string listpack_of(const StreamBlock& block) {
   PackWriter out(block.pack_bytes());
-  BlockReader reader(block);
+  BlockReader reader;
+  reader.bypass_cache();
+  reader.open(block);
   out.add(int64_t{block.header().live});
   out.add(int64_t{block.header().deleted});
   out.add(static_cast<int64_t>(reader.fields()));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "keyspace/testing/test_blocks.h"
 #include "types/stream/stream_listpack.h"
 
 namespace cobnut {
@@ -121,6 +122,7 @@ void trim_model(Model& model, const StreamTrim& trim) {
 // The same stream of its blocks and facts, as RESTORE takes them.
 StreamValue* rebuilt(const StreamValue& stream, CollectionHeap& heap) {
   auto* again = new StreamValue(heap);
+  again->set_plain_depth(stream.plain_depth());
   for (auto block = stream.block_index().first(); block; block.next()) {
     const std::string pack = listpack_of(*block);
     REQUIRE(listpack::valid(pack));
@@ -147,13 +149,27 @@ StreamValue* rebuilt(const StreamValue& stream, CollectionHeap& heap) {
   return again;
 }
 
-void run_random_operations(uint64_t seed, const StreamLimits& limits) {
+void check_forms(const StreamValue& stream) {
+  size_t compressed = 0;
+  for (auto block = stream.block_index().first(); block; block.next())
+    compressed += block->is_compressed() ? 1 : 0;
+  REQUIRE(stream.compressed_blocks() == compressed);
+  if (compressed > 0) REQUIRE(!stream.block_index().first()->is_compressed());  // Z7
+  if (stream.needs_repacking()) return;
+  REQUIRE((stream.plain_depth() == 0 ? compressed == 0 : compressed + 2 >= stream.blocks()));
+}
+
+// `switches`: compression goes on and off, while the walk runs between the operations.
+void run_random_operations(uint64_t seed, const StreamLimits& limits, bool switches = false) {
   CollectionHeap heap(large_allocator(AllocatorKind::kPooled));
   Random random(seed);
   auto* stream = new StreamValue(heap);
   Model model;
   uint64_t added = 0;
   for (int step = 0; step < 4000; step++) {
+    if (switches) stream->set_plain_depth(step / 500 % 3 != 2 ? 1 : 0);
+    stream->repack_some(step % 4 != 0);
+    check_forms(*stream);
     const StreamId last = stream->last_id();
     const uint64_t choice = random.below(100);
     if (choice < 55) {
@@ -218,6 +234,15 @@ TEST_CASE("stream: random operations against a map, over block sizes") {
   run_random_operations(4, {.block_bytes = 0, .block_entries = 0});
   run_random_operations(5, {.block_bytes = 0, .block_entries = 1});
   run_random_operations(6, {.block_bytes = 1000, .block_entries = 200});
+}
+
+TEST_CASE("stream: random operations against a map while blocks are compressed") {
+  const AllBlocksCompressed forced;
+  run_random_operations(1, {.block_bytes = 4096, .block_entries = 20}, true);
+  run_random_operations(2, {.block_bytes = 4096, .block_entries = 3}, true);
+  run_random_operations(3, {.block_bytes = 300, .block_entries = 0}, true);
+  run_random_operations(4, {.block_bytes = 0, .block_entries = 1}, true);
+  CHECK(block_totals().blocks == 0);
 }
 
 TEST_CASE("stream: an entry of two short fields costs its values and a dozen bytes") {

@@ -2,9 +2,9 @@
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import commands, features, learning, limits
+from . import commands, features, learning, limits, queues
 
-SUITE = Suite(__doc__, tests_in(commands, learning, limits, features), jobs=2, seconds=30)
+SUITE = Suite(__doc__, tests_in(commands, learning, limits, features, queues), jobs=2, seconds=30)
 
 
 def main() -> int:

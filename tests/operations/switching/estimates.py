@@ -49,13 +49,17 @@ def expect_import(fixture: SwitchingFixture, dump: str, estimates: Mapping[str, 
     server.stop()
 
 
-def expect_estimates(fixture: SwitchingFixture, source: Server, reports: Mapping[str, Report]) -> Rows:
-    """Returns the rows of the first report."""
+def expect_estimates(fixture: SwitchingFixture, source: Server, reports: Mapping[str, Report],
+                     has_huge_queues: bool = False) -> Rows:
+    """Returns the rows of the first report. The check of a file counts huge queues as plain."""
     dump = save(source)
     rows = {name: rows_of(report) for name, report in {**reports, "dump": fixture.check(dump)}.items()}
     first = next(iter(rows.values()))
     expect_import(fixture, dump, {name: each["(total)"]["cobnut"] for name, each in rows.items()})
-    maps = [word for prefix in first if prefix.endswith("*") for word in ("--map", f"{prefix} compression yes")]
+    if has_huge_queues:
+        assert rows.pop("dump")["(total)"]["compressed"] > first["(total)"]["compressed"]
+    patterns = [prefix.rstrip("*") + "*" for prefix in first if not prefix.startswith("(")]
+    maps = [word for pattern in patterns for word in ("--map", f"{pattern} compression yes")]
     expect_import(fixture, dump, {name: each["(total)"]["compressed"] for name, each in rows.items()}, maps)
     return first
 
@@ -111,7 +115,7 @@ def test_estimate_of_huge_keys(fixture: SwitchingFixture) -> None:
         report = fixture.check(source)
         assert "cmdstat_dump" not in source.info("commandstats")
         assert int(source.info("stats")["total_net_output_bytes"]) - sent < 2 << 20
-        rows = expect_estimates(fixture, source, {"scan": report})
+        rows = expect_estimates(fixture, source, {"scan": report}, has_huge_queues=True)
         assert set(rows) == {"blob", "list", "set", "hash", "zset", "stream", "(total)"}
 
 

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "command_api/changes/value_record.h"
 #include "keyspace/cold/materialized_entry.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "persist/aof/compactor/frozen_copy.h"
@@ -351,7 +352,7 @@ uint64_t CompactionWalk::estimate(const Entry& entry) {
   if (entry.type() == Type::kBloom) return others + collection->bytes();
   const double share =
       static_cast<double>(collection_record_bytes_) / static_cast<double>(collection_bytes_);
-  return others + static_cast<uint64_t>(share * static_cast<double>(collection->bytes()));
+  return others + static_cast<uint64_t>(share * static_cast<double>(plain_collection_bytes(entry)));
 }
 
 // ---- copies
@@ -360,7 +361,7 @@ void CompactionWalk::count_copy(const Entry& entry, uint64_t record_bytes) {
   counts_.living += record_bytes;
   if (entry.collection() == nullptr || entry.type() == Type::kJson || entry.type() == Type::kBloom)
     return;
-  collection_bytes_ += entry.collection()->bytes();
+  collection_bytes_ += plain_collection_bytes(entry);
   collection_record_bytes_ += record_bytes;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/random.h"
+#include "keyspace/compression/compressible.h"
 #include "persist/aof/compactor/value_parts.h"
 
 namespace cobnut::aof {
@@ -18,11 +19,11 @@ constexpr size_t kFrameRoomBytes = 4 * kFrozenSliceBytes;
 }  // namespace
 
 bool FrozenCopy::suits(const Entry& entry) {
-  return rdb::FrozenValue::suits(entry) && entry.collection()->bytes() > kWholeValueBytesMax;
+  return rdb::FrozenValue::suits(entry) && plain_collection_bytes(entry) > kWholeValueBytesMax;
 }
 
 FrozenCopy::Form FrozenCopy::form_for(const Entry& entry, uint64_t file_bytes) {
-  return entry.collection()->bytes() / 2 > file_bytes ? Form::kPieces : Form::kOneFrame;
+  return plain_collection_bytes(entry) / 2 > file_bytes ? Form::kPieces : Form::kOneFrame;
 }
 
 // Nothing is charged: the walk has one copy at a time, which keeps each old block at most once.
@@ -37,7 +38,7 @@ FrozenCopy::FrozenCopy(const Record& record, const Entry& entry, Form form)
     record_.flags &= Record::kStays;
     return;
   }
-  needed_bytes_ = entry.collection()->bytes() + kFrameRoomBytes;
+  needed_bytes_ = plain_collection_bytes(entry) + kFrameRoomBytes;
   begin_record(frame_.text(), record);
 }
 

@@ -344,7 +344,10 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
   step.location = location;
   step.record.kind = Record::Kind::kValue;
   step.record.value = value.body();
-  RETURN_IF_ERROR(apply(file, step));
+  replay_.set_lazy_value(value.compressed_body());
+  const Status stored = apply(file, step);
+  replay_.set_lazy_value(nullptr);
+  RETURN_IF_ERROR(stored);
   value.free_body();
 
   FileFrame frame = *item.frame;

@@ -6,11 +6,12 @@
 
 #include "base/assert.h"
 #include "memory/large.h"
+#include "rdb/format.h"
 
 namespace cobnut::aof {
 
-PiecedValue::PiecedValue(const Record& opening, uint64_t copy)
-    : db_(opening.db), key_(opening.key), copy_(copy) {}
+PiecedValue::PiecedValue(const Record& opening, uint64_t copy, PlainDepths depths)
+    : db_(opening.db), key_(opening.key), copy_(copy), depths_(depths) {}
 
 PiecedValue::~PiecedValue() { free_body(); }
 
@@ -30,7 +31,18 @@ Status PiecedValue::add(const PieceContent& piece) {
   return added;
 }
 
+bool PiecedValue::will_be_compressed(Bytes first_piece) const {
+  const auto type = static_cast<rdb::ValueType>(rdb::Reader(first_piece).byte());
+  if (type == rdb::ValueType::kListQuicklist2) return depths_.list != 0;
+  return depths_.stream != 0 &&
+         (type == rdb::ValueType::kStreamListpacks2 || type == rdb::ValueType::kStreamListpacks5);
+}
+
 Status PiecedValue::extend_body(uint32_t count, Bytes bytes) {
+  if (next_ == 0 && will_be_compressed(bytes))
+    compressed_body_ = std::make_unique<CompressedBody>();
+  next_ += count;
+  if (compressed_body_ != nullptr) return compressed_body_->append(bytes);
   if (const size_t needed = body_bytes_ + bytes.size(); needed > body_capacity_) {
     LargeAllocator& allocator = large_allocator(AllocatorKind::kPooled);
     const size_t capacity = needed + needed / 4;
@@ -42,11 +54,11 @@ Status PiecedValue::extend_body(uint32_t count, Bytes bytes) {
   }
   std::ranges::copy(bytes, body_ + body_bytes_);
   body_bytes_ += bytes.size();
-  next_ += count;
   return Ok{};
 }
 
 void PiecedValue::free_body() {
+  compressed_body_.reset();
   if (body_ != nullptr) large_allocator(AllocatorKind::kPooled).release(body_, body_capacity_);
   body_ = nullptr;
   body_bytes_ = body_capacity_ = 0;
@@ -83,7 +95,9 @@ Result<std::unique_ptr<PiecedValue>> PieceMerger::add(const Record& record, cons
                                                       bool is_needed, bool may_lack_opening) {
   using Step = PieceContent::Step;
   const PieceContent piece = *piece_in(record);
-  if (piece.step == Step::kOpen) open_[&home] = std::make_unique<PiecedValue>(record, piece.copy);
+  if (piece.step == Step::kOpen)
+    open_[&home] =
+        std::make_unique<PiecedValue>(record, piece.copy, home.plain_depths(record.db, record.key));
   const auto open = open_.find(&home);
   const bool is_open = open != open_.end() && open->second->copy() == piece.copy &&
                        open->second->is_of(record.db, record.key);
@@ -95,6 +109,9 @@ Result<std::unique_ptr<PiecedValue>> PieceMerger::add(const Record& record, cons
   if (is_open) closed = std::move(open_.extract(open).mapped());
   if (closed != nullptr && !closed->has_all(piece.count)) closed.reset();
   if (closed == nullptr && is_needed) return Error{"some pieces of a value are missing"};
+  if (closed != nullptr && closed->compressed_body() != nullptr) {
+    RETURN_IF_ERROR(closed->compressed_body()->finish());
+  }
   return closed;
 }
 

@@ -24,13 +24,14 @@
 #include "command_api/changes/record_content.h"
 #include "keyspace/keyspace.h"
 #include "persist/aof/files/log_format.h"
+#include "persist/aof/replay/compressed_body.h"
 
 namespace cobnut::aof {
 
 // What the log has of one copy so far.
 class PiecedValue {
  public:
-  PiecedValue(const Record& opening, uint64_t copy);
+  PiecedValue(const Record& opening, uint64_t copy, PlainDepths depths);
   ~PiecedValue();
   PiecedValue(const PiecedValue&) = delete;
   PiecedValue& operator=(const PiecedValue&) = delete;
@@ -41,6 +42,8 @@ class PiecedValue {
   Status add(const PieceContent& piece);
   bool has_all(uint32_t pieces) const { return next_ == pieces && early_.empty(); }
   Bytes body() const { return {body_, body_bytes_}; }  // as the value of Record::Kind::kValue
+  // It replaces body() for a value that will be compressed, and is nullptr for any other.
+  CompressedBody* compressed_body() const { return compressed_body_.get(); }
   void free_body();
 
   void add_change(const Record& record, const FrameHeader& frame);
@@ -60,11 +63,14 @@ class PiecedValue {
     std::string records;
   };
 
+  bool will_be_compressed(Bytes first_piece) const;
   Status extend_body(uint32_t count, Bytes bytes);
 
   const int db_;
   const std::string key_;
   const uint64_t copy_;
+  const PlainDepths depths_;
+  std::unique_ptr<CompressedBody> compressed_body_;
   char* body_ = nullptr;  // a block of the large allocator, which grows without being copied
   size_t body_bytes_ = 0, body_capacity_ = 0;
   uint64_t next_ = 0;              // the body has the pieces before this one

@@ -11,6 +11,10 @@ class TestMemory final : public AccountedCollection {
   size_t elements() const override { return 0; }
   bool free_some(size_t) override { return false; }
   Collection* copy(CollectionHeap&) const override { return nullptr; }
+
+ private:
+  void rewind_repacking() override {}
+  Repacked repack_next(bool) override { return Repacked::kAll; }
 };
 
 }  // namespace cobnut
