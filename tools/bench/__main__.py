@@ -40,7 +40,7 @@ from .report.placed_rows import PlacedRows
 from .rows import (backups, bloom_rows, cluster, compression, cores, crowds, exchanges, failover, failover_instructions,
                    follow, hits, json_rows, large, log_disk, log_rename, log_replies, log_rows, maps, memory, observe,
                    peaks, replicas, snapshot, stores, suggestions, tls, upkeep)
-from .rows import archive, group_cost, huge_keys, latency, mirror
+from .rows import archive, group_cost, huge_keys, latency, mirror, queues
 from .rows.commands import cost_rows, rows as command_rows
 from .rows.eviction import own_trace, public_traces, rows as eviction_rows
 from .rows.eviction.setting import Setting as EvictionSetting
@@ -96,7 +96,7 @@ def row_names() -> list[str]:
             cluster.ROW_NAMES + backups.ROW_NAMES + failover.ROW_NAMES + [failover_instructions.NAME] +
             group_cost.ROW_NAMES + tls.ROW_NAMES + observe.ROW_NAMES + maps.ROW_NAMES +
             stores.ROW_NAMES + follow.ROW_NAMES + json_rows.ROW_NAMES + bloom_rows.ROW_NAMES + large.ROW_NAMES +
-            mirror.ROW_NAMES + suggestions.ROW_NAMES + huge_keys.ROW_NAMES +
+            mirror.ROW_NAMES + suggestions.ROW_NAMES + huge_keys.ROW_NAMES + queues.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
             crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) + list(hash_rows.ROWS) + list(archive.ROWS) +
             list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
@@ -318,6 +318,7 @@ class Bench:
             placed.run(archive.PAGE, archive.ROWS, self.alone)
         compression.run(self.wanted, self.options.exchanges, self.ours, self.peer, self.options.rounds, self.keys,
                         self.amount)
+        queues.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
         crowds.run(self.wanted, self.ours, self.peer, self.options.rounds, self.amount)
         cores.print_rows(self.wanted, self.beside_peer)
         if load.shown_commands:

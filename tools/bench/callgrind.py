@@ -36,6 +36,7 @@ COMMANDS = {
     "incr": ["INCR", "counter:__rand_int__"],
     "lpush": ["LPUSH", "list", "8 bytes!"],
     "rpush": ["RPUSH", "list", "8 bytes!"],
+    "rpop": ["RPOP", "pop"],
     "lrange_100": ["LRANGE", "range", "0", "99"],
     "hset": ["HSET", "myhash:__rand_int__", "field1", "x" * 64, "field2", "x" * 64],
     "hset_large": ["HSET", "large", "field:__rand_int__", "x" * 8],
@@ -151,6 +152,8 @@ def instructions(kind: Kind, options: argparse.Namespace, row: str, operations: 
             server.load_strings(KEYS, 64)
         if row == "spop":
             server.load(("SADD", "pop", f"element:{i:012}") for i in range(3 * most // 2))
+        if row == "rpop":
+            server.load([("LPUSH", "pop", *["8 bytes!"] * 100)] * (most // 50))
         if "numbered" in COMMANDS.get(row, []):
             load_numbered(server, 10 * most if row == "xreadgroup_10" else most + 1, row == "xack")
         server.load(PREPARE.get(row, []))
