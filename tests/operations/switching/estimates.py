@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from tests.harness import WAIT_SECONDS, Server, within
+from tests.harness.compression import job
 from tests.harness.marks import long
 from tests.harness.needs import python_with
 
@@ -49,15 +50,12 @@ def expect_import(fixture: SwitchingFixture, dump: str, estimates: Mapping[str, 
     server.stop()
 
 
-def expect_estimates(fixture: SwitchingFixture, source: Server, reports: Mapping[str, Report],
-                     has_huge_queues: bool = False) -> Rows:
-    """Returns the rows of the first report. The check of a file counts huge queues as plain."""
+def expect_estimates(fixture: SwitchingFixture, source: Server, reports: Mapping[str, Report]) -> Rows:
+    """Returns the rows of the first report."""
     dump = save(source)
     rows = {name: rows_of(report) for name, report in {**reports, "dump": fixture.check(dump)}.items()}
     first = next(iter(rows.values()))
     expect_import(fixture, dump, {name: each["(total)"]["cobnut"] for name, each in rows.items()})
-    if has_huge_queues:
-        assert rows.pop("dump")["(total)"]["compressed"] > first["(total)"]["compressed"]
     patterns = [prefix.rstrip("*") + "*" for prefix in first if not prefix.startswith("(")]
     maps = [word for pattern in patterns for word in ("--map", f"{pattern} compression yes")]
     expect_import(fixture, dump, {name: each["(total)"]["compressed"] for name, each in rows.items()}, maps)
@@ -125,8 +123,20 @@ def test_estimate_of_huge_keys(fixture: SwitchingFixture) -> None:
         report = fixture.check(source)
         assert "cmdstat_dump" not in source.info("commandstats")
         assert int(source.info("stats")["total_net_output_bytes"]) - sent < 2 << 20
-        rows = expect_estimates(fixture, source, {"scan": report}, has_huge_queues=True)
+        rows = expect_estimates(fixture, source, {"scan": report})
         assert set(rows) == {"blob", "list", "set", "hash", "zset", "stream", "(total)"}
+
+
+def test_estimate_of_compressed_queues(fixture: SwitchingFixture) -> None:
+    """the estimate follows the source's list-compress-depth, and its other column compresses streams too"""
+    source = fixture.source(flags=["--list-compress-depth", 1])
+    fill(source, (request for number in range(60_000) for request in (
+        ("RPUSH", "queue:list", job(number)), ("XADD", "queue:stream", "*", "job", job(number)))))
+    total = rows_of(fixture.check(source, "--rate", 1_000_000))["(total)"]
+    expect_import(fixture, save(source), {"lists": total["cobnut"]}, ["--list-compress-depth", 1])
+    of_file = rows_of(fixture.check(save(source)))["(total)"]
+    expect_import(fixture, save(source), {"both": total["compressed"], "dump": of_file["compressed"]},
+                  ["--compression", "yes"])
 
 
 def uneven_keys() -> Iterator[Sequence[object]]:

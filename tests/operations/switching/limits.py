@@ -1,7 +1,9 @@
 """What the check says if the keys would not fit into the source's maxmemory."""
+import contextlib
 import os
 import random
 import re
+from collections.abc import Iterator
 
 from tests.harness import Server
 from tests.harness.cluster import Cluster
@@ -10,10 +12,18 @@ from .estimates import expect_import, fill, rows_of, save
 from .fixture import REDIS_7, SwitchingFixture
 
 
+@contextlib.contextmanager
+def compressing_for_now(source: Server) -> Iterator[None]:
+    """Lists keep the depth that they were created with, so these stay compressed only in the source."""
+    source.order("CONFIG", "SET", "list-compress-depth", 1)
+    yield
+    source.order("CONFIG", "SET", "list-compress-depth", 0)
+
+
 def fill_compressed_queue(source: Server, name: str) -> None:
     """The queue takes 12 MB in Cobnut, and less than a tenth of that in the source."""
-    source.order("CONFIG", "SET", "list-compress-depth", 1)
-    fill(source, (("RPUSH", name, *(f"{batch}:{i}".ljust(1000, "x") for i in range(100))) for batch in range(120)))
+    with compressing_for_now(source):
+        fill(source, (("RPUSH", name, *(f"{batch}:{i}".ljust(1000, "x") for i in range(100))) for batch in range(120)))
 
 
 def test_limit_too_low(fixture: SwitchingFixture) -> None:
@@ -39,10 +49,10 @@ def test_limit_of_full_cache(fixture: SwitchingFixture) -> None:
     chance = random.Random(1)
     source = fixture.source(REDIS_7, ["--maxmemory-policy", "allkeys-lru"])
     fill(source, (("SET", f"page:{i}", chance.randbytes(4000)) for i in range(3000)))
-    source.order("CONFIG", "SET", "list-compress-depth", 1)
     for name, elements, finding in (("short", 3000, "note"), ("long", 12_000, "obstacle")):
         source.order("CONFIG", "SET", "maxmemory", 0)
-        fill(source, (("RPUSH", name, "x" * 1000) for _ in range(elements)))
+        with compressing_for_now(source):
+            fill(source, (("RPUSH", name, "x" * 1000) for _ in range(elements)))
         source.order("CONFIG", "SET", "maxmemory", int(source.info("memory")["used_memory"]) + 500_000)
         report = fixture.check(source)
         report.expect("Keys", finding, "Set maxmemory to at least")

@@ -52,6 +52,7 @@ struct FetchedValue {
   // hash table as far as the whole would.
   double scale = 1;
   double other_bytes = 0;
+  double compressed_share = 1;    // what compression leaves of `other_bytes`
   int64_t expiry_ms = kNoExpiry;  // a Unix time
   bool is_gone = false;           // The key has expired or was deleted since the census.
   bool is_doubtful = false;       // The elements that were read may be unlike the others.

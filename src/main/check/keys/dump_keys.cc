@@ -69,34 +69,35 @@ class DumpCensus {
   std::optional<double> weigh_whole(rdb::Reader& in, SampledKey& key) {
     const char* const begin = position_of(in);
     const size_t left = in.left();
-    const std::optional<size_t> bytes = trial_.weigh(in, key.rdb_type, false);
-    if (!bytes) return std::nullopt;
+    const std::optional<TrialKeyspace::Weight> weight = trial_.weigh(in, key.rdb_type, false);
+    if (!weight) return std::nullopt;
+    key.compressed_share = weight->compressed_share;
     const Bytes value(begin, left - in.left());
-    if (std::max(*bytes, value.size()) > kWholeValueBytesMax) return *bytes;
+    if (std::max(weight->bytes, value.size()) > kWholeValueBytesMax) return weight->bytes;
     if (is_in_file(begin)) {
       key.file_offset = static_cast<size_t>(begin - file_.all().data());
       key.file_bytes = value.size();
     } else {
       key.body = value;
     }
-    return *bytes;
+    return weight->bytes;
   }
 
   // The other items are taken for as large as the first ones, plus what they have more in the file.
-  std::optional<double> weigh_huge(const FirstItems& first, rdb::Reader& in,
-                                   const SampledKey& key) {
+  std::optional<double> weigh_huge(const FirstItems& first, rdb::Reader& in, SampledKey& key) {
     rdb::Writer part;
     part.raw(first.head);
     part.length(first.count);
     part.raw(first.items);
     rdb::Reader part_in(part.written());
-    const std::optional<size_t> part_bytes = trial_.weigh(part_in, key.rdb_type, true);
+    const std::optional<TrialKeyspace::Weight> weight = trial_.weigh(part_in, key.rdb_type, true);
     const size_t file_bytes = skip_items(in, key.rdb_type);
-    if (!part_bytes || in.failed()) return std::nullopt;
+    if (!weight || in.failed()) return std::nullopt;
+    key.compressed_share = weight->compressed_share;
     const double scale = ratio(first.count_of_all, first.count);
     const double surplus =
         static_cast<double>(file_bytes) - scale * static_cast<double>(first.items.size());
-    return std::max(scale * static_cast<double>(*part_bytes) + surplus, 0.0);
+    return std::max(scale * static_cast<double>(weight->bytes) + surplus, 0.0);
   }
 
   // Returns their bytes in the file.
@@ -144,6 +145,7 @@ Result<std::vector<FetchedValue>> DumpKeys::fetch(std::span<const SampledKey* co
     FetchedValue& value = values.emplace_back(FetchedValue{.expiry_ms = key->expiry_ms});
     if (key->file_bytes == 0 && key->body.empty()) {
       value.other_bytes = key->bytes;
+      value.compressed_share = key->compressed_share;
       continue;
     }
     value.body = static_cast<char>(key->rdb_type) + key->body;

@@ -47,6 +47,7 @@ class PrefixTrial {
     trial_.share_field_names(factor);
     const double plain = ratio_of_memory() * estimate.bytes_there;
     const auto dictionary = static_cast<double>(trial_.compress(factor));
+    for (Measured& each : measured_) each.other_bytes *= each.compressed_share;
     estimate.bytes_here = plain;
     estimate.bytes_compressed =
         std::min(plain, ratio_of_memory() * estimate.bytes_there + dictionary);
@@ -56,7 +57,7 @@ class PrefixTrial {
   struct Measured {
     const SampledKey* key;
     std::optional<std::string> name;  // in the trial, if it has a body
-    double scale, other_bytes;
+    double scale, other_bytes, compressed_share;
   };
 
   bool is_full() { return trial_.keyspace().used_bytes() >= kMeasuredBytesMax; }
@@ -79,16 +80,17 @@ class PrefixTrial {
     }
     if (value.expiry_ms != kNoExpiry) whole_.expiry_times.push_back(value.expiry_ms);
     if (value.is_doubtful) whole_.doubtful_keys.push_back(key.name);
-    measured_.push_back({&key, std::move(name), value.scale, value.other_bytes});
+    measured_.push_back(
+        {&key, std::move(name), value.scale, value.other_bytes, value.compressed_share});
   }
 
   // Returns the memory here for each byte there.
   double ratio_of_memory() {
     double here = 0, there = 0;
     for (const Measured& each : measured_) {
-      const double stored = each.name ? static_cast<double>(trial_.bytes_of(*each.name)) : 0;
+      const double stored = each.name ? trial_.scaled_bytes_of(*each.name, each.scale) : 0;
       const double weight = each.key->weight(threshold_);
-      here += weight * (stored * each.scale + each.other_bytes);
+      here += weight * (stored + each.other_bytes);
       there += weight * each.key->bytes;
     }
     return here / there;

@@ -30,6 +30,7 @@ struct SampledKey {
 
   // -- In a dump. If it has neither a place nor a body, `bytes` is its measured memory.
   uint8_t rdb_type = 0;
+  double compressed_share = 1;    // what compression leaves of that memory
   int64_t expiry_ms = kNoExpiry;  // a Unix time
   size_t file_offset = 0, file_bytes = 0;
   std::string body;  // a hash whose field names stand elsewhere in the file

@@ -115,21 +115,24 @@ class MasterCensus {
   bool is_whole_ = true;  // Each database has listed its keys.
 };
 
-// These limits decide which collections are packed. A move keeps them.
+// These limits decide which collections are packed or compressed. A move keeps them.
 Status read_packing_options(Node& node, Options& options) {
   constexpr std::pair<const char*, int64_t Options::*> kLimits[] = {
       {"hash-max-listpack-entries", &Options::hash_max_listpack_entries},
       {"hash-max-listpack-value", &Options::hash_max_listpack_value},
+      {"list-compress-depth", &Options::list_compress_depth},
       {"set-max-intset-entries", &Options::set_max_intset_entries},
       {"set-max-listpack-entries", &Options::set_max_listpack_entries},
       {"set-max-listpack-value", &Options::set_max_listpack_value},
       {"zset-max-listpack-entries", &Options::zset_max_listpack_entries},
       {"zset-max-listpack-value", &Options::zset_max_listpack_value}};
-  Result<Answer> settings = node.ask({"CONFIG", "GET", "*-max-*"});
-  RETURN_IF_ERROR(settings);
-  for (const auto& [name, field] : kLimits) {
-    if (const int64_t limit = parse_int(settings->field(name)).value_or(-1); limit >= 0)
-      options.*field = limit;
+  for (const char* const pattern : {"*-max-*", "list-compress-depth"}) {
+    Result<Answer> settings = node.ask({"CONFIG", "GET", pattern});
+    RETURN_IF_ERROR(settings);
+    for (const auto& [name, field] : kLimits) {
+      if (const int64_t limit = parse_int(settings->field(name)).value_or(-1); limit >= 0)
+        options.*field = limit;
+    }
   }
   options.appendonly = node.info("aof_enabled") == "1";
   return Ok{};

@@ -11,6 +11,7 @@
 #include "base/numbers.h"
 #include "compression/trainer.h"
 #include "config/shard_count.h"
+#include "keyspace/compression/compressible.h"
 #include "keyspace/compression/repacker.h"
 #include "keyspace/maps/map_table.h"
 #include "keyspace/table/segment.h"
@@ -19,6 +20,8 @@
 #include "memory/large.h"
 #include "rdb/codec.h"
 #include "types/hash/hash_repacker.h"
+#include "types/list/list.h"
+#include "types/stream/stream.h"
 
 namespace cobnut::check {
 namespace {
@@ -38,6 +41,32 @@ std::vector<std::string> tags_of_first_slots(uint32_t slots) {
   return tags;
 }
 
+// A part of a queue stands for its middle, so it keeps only one block plain at each end.
+uint32_t list_depth_of(const Options& options, bool is_part) {
+  const int64_t depth_max = is_part ? 1 : CompressibleCollection::kPlainDepthMax;
+  return static_cast<uint32_t>(std::min(options.list_compress_depth, depth_max));
+}
+
+// REQUIRES: it has a compressed block.
+double bytes_of_end_blocks(Type type, const CompressibleCollection& queue) {
+  if (type == Type::kList) {
+    const auto& list = static_cast<const List&>(queue);
+    return list.first()->block_bytes + list.last()->block_bytes;
+  }
+  const auto& blocks = static_cast<const StreamValue&>(queue).block_index();
+  return blocks.first()->header().capacity + blocks.last()->header().capacity;
+}
+
+// Returns the share of their memory that they keep.
+double compress_inner_blocks(Type type, CompressibleCollection& queue) {
+  const auto plain = static_cast<double>(queue.bytes());
+  queue.set_plain_depth(1);
+  while (queue.needs_repacking()) queue.repack_some(true);
+  if (queue.compressed_blocks() == 0) return 1;
+  const double ends = bytes_of_end_blocks(type, queue);
+  return (static_cast<double>(queue.bytes()) - ends) / (plain - ends);
+}
+
 }  // namespace
 
 TrialKeyspace::TrialKeyspace(const Options& options)
@@ -50,19 +79,26 @@ TrialKeyspace::TrialKeyspace(const Options& options)
   keyspace_.keep_locations(options.appendonly);
 }
 
-std::optional<size_t> TrialKeyspace::weigh(rdb::Reader& in, uint8_t type, bool is_part) {
+std::optional<TrialKeyspace::Weight> TrialKeyspace::weigh(rdb::Reader& in, uint8_t type,
+                                                          bool is_part) {
   while (keyspace_.heap().free_step()) continue;  // It frees the previous value.
   rdb::Loaded loaded(keyspace_);
   if (!rdb::load(in, type, is_part ? unpacked_ : options_, loaded))
-    return loaded.empty ? std::optional<size_t>(0) : std::nullopt;
-  const Collection* const collection = loaded.value.collection;
-  return collection != nullptr ? collection->bytes() : loaded.value.bytes.size();
+    return loaded.empty ? std::optional(Weight()) : std::nullopt;
+  const Value& value = loaded.value;
+  if (value.collection == nullptr) return Weight{value.bytes.size()};
+  Weight weight{value.collection->bytes()};
+  CompressibleCollection* const queue = as_compressible(value.type, value.collection);
+  if (queue != nullptr && (is_part || weight.bytes > kWholeValueBytesMax))
+    weight.compressed_share = compress_inner_blocks(value.type, *queue);
+  return weight;
 }
 
 // Keys of several databases may have the same name. Then the later one gets another name of about
 // the same length.
 std::optional<std::string> TrialKeyspace::add(const SampledKey& key, const FetchedValue& value) {
   rdb::Loaded loaded(keyspace_);
+  loaded.plain_depths.list = list_depth_of(options_, value.scale > 1);
   if (!rdb::load(value.body, value.scale > 1 ? unpacked_ : options_, loaded)) return std::nullopt;
   std::string name = key.name;
   while (keyspace_.stored(0, Key(Bytes(name)))) {
@@ -81,6 +117,18 @@ std::optional<std::string> TrialKeyspace::add(const SampledKey& key, const Fetch
 size_t TrialKeyspace::bytes_of(Bytes name) {
   const Found found = keyspace_.stored(0, Key(name));
   return found ? keyspace_.memory_of(0, found) - kPlaceBytes : 0;
+}
+
+// Only the two ends of the whole queue stay plain, so those of its part must not be multiplied.
+double TrialKeyspace::scaled_bytes_of(Bytes name, double scale) {
+  const auto bytes = static_cast<double>(bytes_of(name));
+  const Found found = keyspace_.stored(0, Key(name));
+  const CompressibleCollection* const queue =
+      found ? as_compressible(found->type(), found->collection()) : nullptr;
+  if (queue == nullptr || queue->compressed_blocks() == 0) return bytes * scale;
+  const double ends = bytes_of_end_blocks(found->type(), *queue);
+  const auto plain = static_cast<double>(queue->plain_bytes());
+  return ends + (bytes - ends) * (plain * scale - ends) / (plain - ends);
 }
 
 // A server learns from one hash in eight.

@@ -19,13 +19,19 @@ class TrialKeyspace {
 
   Keyspace& keyspace() { return keyspace_; }
 
+  struct Weight {
+    size_t bytes = 0;
+    double compressed_share = 1;  // what compression leaves of a huge list or stream
+  };
   // Reads a value, drops it, and returns about its memory. Nothing: it is malformed. A part of a
   // large collection is not packed, however small it is.
-  std::optional<size_t> weigh(rdb::Reader& in, uint8_t type, bool is_part);
+  std::optional<Weight> weigh(rdb::Reader& in, uint8_t type, bool is_part);
   // Returns the name under which the key is stored. Nothing: the value is malformed or empty.
   std::optional<std::string> add(const SampledKey& key, const FetchedValue& value);
   // Returns the memory of a key that was added, without its place in the hash table.
   size_t bytes_of(Bytes name);
+  // Returns the same for a value with `scale` times its elements.
+  double scaled_bytes_of(Bytes name, double scale);
 
   // The next two functions do what a server does in the background. It would have `factor` times as
   // many keys to learn from.
