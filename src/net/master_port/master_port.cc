@@ -162,8 +162,8 @@ void MasterPort::stop_now() {
 // ---- the turn
 
 bool MasterPort::before_poll() {
-  const bool has_work = connections() > 0 || !routes_.empty() || listeners_tick_ms_ != 0 ||
-                        statistics_.has_long_waits();
+  const bool has_work =
+      connections() > 0 || listeners_tick_ms_ != 0 || statistics_.has_long_waits();
   if (ends_ && connections() == 0) {
     loop_.stop();
     return false;
