@@ -7,8 +7,20 @@
 
 namespace cobnut {
 
+namespace {
+
+// The target takes the writes to keys that are absent here. A row that was loaded here afterwards
+// would hide these writes, and take further ones (F21).
+bool leaves_slot_to_target(const Store& store, SlotState state) {
+  return state == SlotState::kMigrating && store.writes();
+}
+
+}  // namespace
+
 bool Mirror::holds(uint32_t slot) const {
-  return !server_.cluster.shows_slots() || slots.holds(slot, server_.cluster.slots.state(slot));
+  if (!server_.cluster.shows_slots()) return true;
+  const SlotState state = server_.cluster.slots.state(slot);
+  return slots.holds(slot, state) && !leaves_slot_to_target(store_, state);
 }
 
 // Queries read the states without a lock. So a slot's keys are marked before it counts as held.
@@ -17,6 +29,8 @@ void Mirror::change_slot(uint32_t slot, SlotState next) {
   if (before == next) return;
   if (before == SlotState::kOfMaster && next == SlotState::kServed) {
     slots.take(slot);  // A promoted replica has the rows already, and may inherit their age (F17).
+  } else if (before == SlotState::kServed && leaves_slot_to_target(store_, next)) {
+    slots.note_move();
   } else if (next == SlotState::kServed || is_open_slot(next)) {
     const bool was_held = holds(slot);
     if (!was_held) load_slot(slot);

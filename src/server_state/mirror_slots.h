@@ -1,7 +1,8 @@
 // The slots whose rows a mirror *holds*, and the queries that rely on them (F19, F20).
 //
 // A master holds the slots that it serves. It also holds a migrating or importing slot, until a
-// tool begins to move keys out of it. Any thread, unless a function says otherwise.
+// tool begins to move keys out of it. Mirror::holds() has an exception for maps that write (F21).
+// Any thread, unless a function says otherwise.
 #pragma once
 
 #include <array>
@@ -48,7 +49,8 @@ class MirrorSlots {
   bool give_up(uint32_t slot);       // False: it was given up before. REQUIRES: its shard is held.
   void take(uint32_t slot);          // It is held from now on. REQUIRES: all shards are held.
   void note_removal(uint32_t slot);  // A key has left a slot that is not held.
-  uint64_t moves() const { return moves_.load(); }  // It rises with give_up() and take().
+  void note_move() { moves_++; }     // The mirror has stopped holding a slot for its own reason.
+  uint64_t moves() const { return moves_.load(); }  // give_up() and take() raise it too.
 
   uint64_t queries_begun() const;
   bool have_queries_ended(uint64_t count) const;  // the first so many

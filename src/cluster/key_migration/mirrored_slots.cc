@@ -9,13 +9,14 @@
 namespace cobnut {
 namespace {
 
-// No query has carried a MAP.SYNC to a master without slots (X11). So it catches up by itself.
+// A master without slots takes no part in a MAP.SYNC, and no query carries one to it (X11). So it
+// catches up by itself, even if that takes a pass.
 void catch_up_with_syncs(const Server& server, Store& store) {
   const uint64_t role_epoch = server.replication.role_epoch.load();
-  if (store.mirror->directory.state(role_epoch) == KeyDirectory::State::kMissing ||
-      store.mirror->needs_passes())
-    return;
-  store.mirror->promise(monotonic_clock_ms());
+  if (store.mirror->directory.state(role_epoch) == KeyDirectory::State::kMissing) return;
+  const int64_t now_ms = monotonic_clock_ms();
+  store.mirror->promise(now_ms);
+  store.mirror->order_pass(now_ms);  // A map that is only followed makes none.
   store.sync();
 }
 

@@ -22,8 +22,8 @@ def two_masters(fixture: MirrorFixture, source: str, fields: str = MIRROR) -> tu
     return one, other
 
 
-def two_mirrors(fixture: MirrorFixture) -> tuple[StoreNode, StoreNode]:
-    one, other = two_masters(fixture, fixture.create().fields)
+def two_mirrors(fixture: MirrorFixture, fields: str = "") -> tuple[StoreNode, StoreNode]:
+    one, other = two_masters(fixture, fixture.create().fields, f"{MIRROR} {fields}")
     fixture.prepare(one, other)
     await_whole(one)
     await_whole(other)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import HOST, until
-from tests.harness.fixtures.stores import StoreNode
+from tests.harness.fixtures.stores import MAP, StoreNode
 from tests.harness.resp import is_error
 from tests.harness.runner import Counts
 from tests.harness.slots import SLOTS, slot_of
@@ -13,7 +13,7 @@ from tests.harness.slots import SLOTS, slot_of
 from .ages import STEADY_SEARCH, steady_prices
 from .clusters import aggregation, count_in, search, two_masters, two_mirrors
 from .column_types import ask, sync
-from .fixture import COUNT, MirrorFixture, by_row, check_equal
+from .fixture import COUNT, MIRROR, MirrorFixture, by_row, check_equal
 from .rules import await_whole
 from .table import ROWS, STEADY
 
@@ -40,9 +40,9 @@ def move_keys(source: StoreNode, target: StoreNode, slot: int, count: int = 100)
 class OpenSlot:
     """A slot of the second master, with several rows."""
 
-    def __init__(self, fixture: MirrorFixture) -> None:
+    def __init__(self, fixture: MirrorFixture, fields: str = "") -> None:
         self.fixture = fixture
-        self.target, self.source = two_mirrors(fixture)
+        self.target, self.source = two_mirrors(fixture, fields)
         self.number = max(slot_of(f"m:{row}") for row in range(1, STEADY + 1))
         self.spare = [row for row in SPARE_ROWS if slot_of(f"m:{row}") == self.number]
         self.rows: list[int] = []
@@ -67,6 +67,16 @@ class OpenSlot:
 
     def begin_export(self) -> None:
         self.source.order("CLUSTER", "SETSLOT", self.number, "MIGRATING", self.target.id)
+
+    def ask_target(self, *words: object) -> object:
+        client = self.fixture.connect(self.target)
+        client.ok("ASKING")
+        return client.call(*words)
+
+    def price_of(self, key: str) -> object:
+        """Reads as a cluster client does."""
+        reply = self.source.ask("HGET", key, "price")
+        return self.ask_target("HGET", key, "price") if is_error(reply, "ASK") else reply
 
 
 def test_open_slot(fixture: MirrorFixture) -> None:
@@ -134,6 +144,81 @@ def test_open_slot_beside_other_keys(fixture: MirrorFixture) -> None:
     assert source.ask(*count) == target.ask(*count) == wanted
 
 
+def check_write_at_target(slot: OpenSlot, key: str) -> None:
+    """The table has the key's row. A client that was sent to the target writes there, and reads its write."""
+    await_whole(slot.source)
+    check_searches(slot.fixture, slot.source, slot.target)
+    slot.target.order("MAP.SET", MAP, "write-delay", "1h")
+    assert slot.ask_target("HSET", key, "price", 777) == 0
+    assert (price := slot.price_of(key)) == b"777", price
+    slot.target.order("MAP.SET", MAP, "write-delay", "1ms")
+    slot.target.await_sent()
+    slot.check()
+
+
+def test_new_row_in_open_slot(fixture: MirrorFixture) -> None:
+    """the source does not load a row that a client has inserted through the target, and goes on writing there"""
+    slot = OpenSlot(fixture, "write behind")
+    slot.begin_import()
+    slot.begin_export()
+    key = f"m:{slot.spare.pop()}"
+    assert is_error(slot.source.ask("HSET", key, "price", 1), "ASK")
+    assert slot.ask_target("HSET", key, "price", 1) == 1
+    slot.target.await_sent()
+    check_write_at_target(slot, key)
+
+
+def test_restart_in_open_slot(fixture: MirrorFixture) -> None:
+    """a source that restarts does not load the rows that have left, and that clients write at the target"""
+    slot = OpenSlot(fixture, "write behind")
+    slot.begin_import()
+    slot.begin_export()
+    move_keys(slot.source, slot.target, slot.number)
+    slot.source.restart(slot.source.terminate).close()
+    until("searches work", lambda: not is_error(slot.source.ask(*search("*"))))
+    check_write_at_target(slot, f"m:{slot.rows[-1]}")
+
+
+def add_master(fixture: MirrorFixture, *masters: StoreNode) -> StoreNode:
+    new = fixture.start_node()
+    assert isinstance(new, StoreNode)
+    fixture.cli("add-node", new.address, masters[0].address)
+    fixture.settle()
+    for node in (*masters, new):
+        await_whole(node)
+    return new
+
+
+def check_first_slot(fixture: MirrorFixture, kind: str, refresh: str = "") -> None:
+    """No pass is due by itself, and no stream reports the new row."""
+    items = fixture.create()
+    items.sql(f"""CREATE TABLE unpublished (LIKE items INCLUDING ALL);
+                  CREATE FUNCTION more() RETURNS SETOF items STABLE LANGUAGE sql AS 'TABLE unpublished';
+                  CREATE {kind} offers AS TABLE items UNION ALL SELECT * FROM more()""")
+    fields = f"{MIRROR} max-stale 1h" + " follow-tables items.id" * (kind == "VIEW")
+    one, other = two_masters(fixture, items.fields.replace("table items", "table offers"), fields)
+    fixture.prepare(one, other)
+    new = add_master(fixture, one, other)
+    row = next(row for row in SPARE_ROWS if slot_of(f"m:{row}") == 0)
+    items.sql(f"INSERT INTO unpublished (id) VALUES ({row}); {refresh}")
+    for node in (one, other, new):
+        sync(node)
+    assert ask(one, *COUNT.split()) == [ROWS + 1]
+    fixture.cli("reshard", one.address, "--cluster-from", one.id, "--cluster-to", new.id, "--cluster-slots", 1)
+    fixture.settle()
+    assert (reply := ask(one, *COUNT.split())) == [ROWS + 1], reply
+
+
+def test_first_slot_of_compared_view(fixture: MirrorFixture) -> None:
+    """a commit from before MAP.SYNC stays in the results when its slot goes to a new master"""
+    check_first_slot(fixture, "VIEW")
+
+
+def test_first_slot_of_polled_view(fixture: MirrorFixture) -> None:
+    """the same holds for a map without a change stream"""
+    check_first_slot(fixture, "MATERIALIZED VIEW", "REFRESH MATERIALIZED VIEW offers")
+
+
 @contextlib.contextmanager
 def exact_searches(fixture: MirrorFixture, nodes: list[StoreNode], rows: int) -> Iterator[Counts]:
     """Prices rise meanwhile. Each answer has all rows once, with the prices from before its MAP.SYNC."""
@@ -164,12 +249,7 @@ def test_reshard(fixture: MirrorFixture) -> Counts:
     rows, slots = 5_000, 40
     one, other = two_masters(fixture, fixture.create(rows=rows).fields)
     fixture.prepare(one, other)
-    new = fixture.start_node()
-    assert isinstance(new, StoreNode)
-    fixture.cli("add-node", new.address, one.address)
-    fixture.settle()
-    for node in (one, other, new):
-        await_whole(node)
+    new = add_master(fixture, one, other)
     assert ask(one, *COUNT.split()) == [rows]
     with exact_searches(fixture, [one, other], rows) as counts:
         for source, target in ((one, new), (new, other), (other, one)):
