@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "server_state/mirror.h"
+#include "server_state/server.h"
 
 namespace cobnut {
 namespace {
