@@ -1,6 +1,7 @@
 #include "server_state/mirror.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/clock.h"
 #include "server_state/server.h"
@@ -11,6 +12,7 @@ Mirror::Mirror(Server& server, const Store& store)
     : server_(server),
       store_(store),
       record_name_(std::string(kRecordPrefix) + store.name),
+      sync_record_name_("sync:" + store.name),
       parts_(server.shards.size()) {}
 
 Mirror::Part& Mirror::part_of(size_t shard) {
@@ -254,8 +256,16 @@ void Mirror::note_sync(int64_t began_us) {
   undelivered_sync_us_ = std::max(undelivered_sync_us_.value_or(began_us), began_us);
 }
 
-std::optional<int64_t> Mirror::undelivered_sync_us() const {
+std::optional<int64_t> Mirror::undelivered_sync_us() {
+  const uint64_t role_epoch = server_.replication.role_epoch.load();
+  const bool has_record = !server_.replica_set_records.get(sync_record_name_).empty();
+  const int64_t now_us = monotonic_clock_us();
   const MutexLock lock(mutex_);
+  if (std::exchange(sync_role_epoch_, role_epoch) != role_epoch && has_record)
+    undelivered_sync_us_ = now_us;
+  if (undelivered_sync_us_ &&
+      (now_us - *undelivered_sync_us_) / 1000 > store_.freshness.max_stale_ms.load())
+    undelivered_sync_us_.reset();
   return undelivered_sync_us_;
 }
 

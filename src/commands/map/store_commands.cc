@@ -13,6 +13,7 @@
 #include "executor/stores/mirrored_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/outbox_steps.h"
+#include "executor/stores/sync_record.h"
 #include "server_state/archive.h"
 #include "server_state/mirror.h"
 #include "server_state/server.h"
@@ -211,26 +212,42 @@ void cmd_map_load(Context& cx, Args args) {
 
 // ---- MAP.SYNC
 
+void reply_sync_timeout(DeferredReply& deferred, const Store& store) {
+  const FollowStats stats = store.stats().follow.value_or(FollowStats{});
+  const bool has_cause = !stats.has_stream && !stats.stream_error.empty();
+  deferred.post([error = "STORE timeout" + (has_cause ? ": " + stats.stream_error : "")](
+                    Reply& reply) { reply.error(error); });
+}
+
+// A successor answers queries with the rows that it has got from this master (F17), and carries
+// this MAP.SYNC to the other masters if no query has (X11).
+void finish_mirror_sync(const std::shared_ptr<DeferredReply>& deferred, const StorePointer& store,
+                        int64_t until_ms) {
+  Server& server = deferred->home().server;
+  if (server.cluster.shows_slots() && !try_update_sync_record(server, *store->mirror)) {
+    const int64_t now_ms = monotonic_clock_ms();
+    if (deferred->session().closing || now_ms >= until_ms)
+      return reply_sync_timeout(*deferred, *store);
+    return deferred->home().signals.add(*store->next_change(), now_ms + 1,
+                                        [=] { finish_mirror_sync(deferred, store, until_ms); });
+  }
+  need_all_changes(deferred->session(), server);
+  if (server.aof.gates_writes())
+    deferred->session().reply_needs.add_write(server.aof.log->appended());
+  deferred->post([](Reply& reply) { reply.ok(); });
+}
+
 void await_sync(const std::shared_ptr<DeferredReply>& deferred, const StorePointer& store,
                 const SignalPointer& synced, int64_t began_us, int64_t until_ms) {
-  if (!synced->has_fired() && !deferred->session().closing && monotonic_clock_ms() < until_ms) {
+  if (!synced->has_fired()) {
+    if (deferred->session().closing || monotonic_clock_ms() >= until_ms)
+      return reply_sync_timeout(*deferred, *store);
     return deferred->home().signals.add(
         *synced, until_ms, [=] { await_sync(deferred, store, synced, began_us, until_ms); });
   }
-  // A successor answers queries with the rows that it has got from this master (F17).
-  if (store->mirror != nullptr && synced->has_fired()) {
-    store->mirror->note_sync(began_us);
-    Server& server = deferred->home().server;
-    need_all_changes(deferred->session(), server);
-    if (server.aof.gates_writes())
-      deferred->session().reply_needs.add_write(server.aof.log->appended());
-  }
-  deferred->post([store, synced](Reply& reply) {
-    if (synced->has_fired()) return reply.ok();
-    const FollowStats stats = store->stats().follow.value_or(FollowStats{});
-    const bool has_cause = !stats.has_stream && !stats.stream_error.empty();
-    reply.error("STORE timeout" + (has_cause ? ": " + stats.stream_error : ""));
-  });
+  if (store->mirror == nullptr) return deferred->post([](Reply& reply) { reply.ok(); });
+  store->mirror->note_sync(began_us);
+  finish_mirror_sync(deferred, store, until_ms);
 }
 
 // A master without slots has no stream. It has no keys either, and gets none with a slot (F7).

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "executor/stores/sync_record.h"
 #include "keyspace/maps/shard_maps.h"
 #include "store/takeover.h"
 
@@ -21,6 +22,7 @@ constexpr int64_t kMirrorSleepMs = 50, kMirrorRetryMs = 250, kMirrorLogEveryMs =
 void MirrorLoader::run() {
   while (!context_.stops.load()) {
     logged_age_.tend();
+    remove_delivered_sync_record(server_, mirror_);
     if (step()) {
       if (mirror_.serves_queries()) context_.store.note_change();
       continue;

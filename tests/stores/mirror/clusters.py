@@ -4,9 +4,11 @@ import signal
 from typing import Any
 
 from tests.harness import until
+from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import MAP, StoreNode, map_of
 from tests.harness.resp import is_error
 from tests.harness.stores import signalled, store_programs
+from tests.harness.values import await_sync
 
 from .column_types import EVENTS, ask, create_index, load_all, sync
 from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture
@@ -66,6 +68,30 @@ def test_cluster_sync(fixture: MirrorFixture) -> None:
             await_error(one, [*query("@price:[7 7]"), "TIMEOUT", 1000],
                         f"it may lack commits from before MAP.SYNC (on the master {other.address})")
     assert ask(one, *search("@price:[7 7]")) == [ROWS]
+
+
+def test_sync_outlasts_master(fixture: MirrorFixture) -> None:
+    """a MAP.SYNC that no query has carried to the other master holds after a kill, and after a failover"""
+    fixture.create()
+    fixture.flags += DURABLE
+    fixture.mirror_in_cluster()
+    first, second, replica = fixture.mirrors
+    await_whole(second)
+    for price, successor in ((7, first), (8, replica)):
+        await_whole(first)
+        assert ask(first, *COUNT.split()) == [ROWS]
+        with signalled(store_programs(second), signal.SIGSTOP):
+            fixture.items.sql(f"UPDATE items SET price = {price}")
+            sync(first)
+            if successor is first:
+                first.restart(first.kill).close()
+                fixture.settle()
+            else:
+                await_sync(first, replica)
+                fixture.fail_over(replica)
+            await_error(successor, [*search(f"@price:[{price} {price}]"), "TIMEOUT", 1000],
+                        f"it may lack commits from before MAP.SYNC (on the master {second.address})")
+        assert ask(successor, *search(f"@price:[{price} {price}]")) == [ROWS]
 
 
 def await_mismatch(mirror: StoreNode, cache: StoreNode) -> None:

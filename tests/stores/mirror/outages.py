@@ -1,4 +1,5 @@
 """The database is down, hangs or lags."""
+import pathlib
 import threading
 import time
 
@@ -93,6 +94,16 @@ def test_failover_without_database(fixture: MirrorFixture) -> None:
         check_serves(replica, down_since)
 
 
+def deliver_sync(node: StoreNode) -> None:
+    """Otherwise its successor would need the database, to carry its MAP.SYNC to the other masters."""
+    def is_removal_logged() -> bool:
+        log = b"".join(path.read_bytes() for path in sorted(pathlib.Path(node.folder).glob("log/*.log*")))
+        return log.rfind(b"sync:m:") > log.rfind(b"undelivered")
+
+    steady_prices(node.ask(*STEADY_SEARCH))
+    until("the AOF no longer has an undelivered MAP.SYNC", is_removal_logged)
+
+
 def test_cluster_without_database(fixture: MirrorFixture) -> None:
     """in a cluster, queries work after a failover and after a restart while the database is down"""
     fixture.create()
@@ -102,6 +113,8 @@ def test_cluster_without_database(fixture: MirrorFixture) -> None:
     for node in (first, second):
         await_whole(node)
         await_logged_age(node)
+    for node in (first, second):
+        deliver_sync(node)
     await_sync(first, replica)
     down_since = stop_database(fixture)
     fixture.fail_over(replica)
