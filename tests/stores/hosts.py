@@ -1,52 +1,13 @@
 """An address leads to two servers, and the primary changes. They do not replicate, so a row shows its server."""
 from __future__ import annotations
 
-from tests.harness import HOST, until
+from tests.harness import until
 from tests.harness.fixtures.databases import MysqlTable, PostgresTable, RemoteTable
+from tests.harness.fixtures.host_pairs import FOLLOWS, MIRRORS, Pair, await_refusal, await_rows
 from tests.harness.fixtures.stores import MAP, THROUGH, StoreFixture, StoreNode, map_of, with_each
 from tests.harness.marks import long
 from tests.harness.relay import Relay
 from tests.harness.resp import is_error
-
-FOLLOWS = "follow yes store-timeout 2s"
-MIRRORS = f"{FOLLOWS} mirror yes"
-
-
-class Pair:
-    """The first server accepts writes. Its rows 0 to 99 have the value 100, and those of the second have 200."""
-
-    def __init__(self, fixture: StoreFixture, first: RemoteTable) -> None:
-        self.is_mysql = isinstance(first, MysqlTable)
-        self.first: RemoteTable = first
-        self.second: RemoteTable = fixture.database("mysql" if self.is_mysql else "postgres")
-        password = first.server.password
-        self.second.sql(f"ALTER USER admin IDENTIFIED BY '{password}'" if self.is_mysql else
-                        f"ALTER USER postgres PASSWORD '{password}'")
-        self.second.server.password = password
-        for value, database in ((100, first), (200, self.second)):
-            database.put(dict.fromkeys(map(str, range(100)), value))
-        self.set_read_only(self.second, True)
-        one, other = first.server.port, self.second.server.port
-        self.source = first.source.replace(f":{one}/", f":{one},{HOST}:{other}/").replace(
-            f" port={one}", f",{HOST} port={one},{other}")
-        self.texts = f"{self.source} table texts columns id,body"
-
-    def set_read_only(self, database: RemoteTable, is_on: bool) -> None:
-        word = "on" if is_on else "off"
-        if self.is_mysql:
-            database.sql(f"SET GLOBAL read_only = {word}")
-            return
-        database.sql(f"ALTER SYSTEM SET default_transaction_read_only = {word}; SELECT pg_reload_conf()")
-        until("the setting is in force", lambda: database.sql("SHOW transaction_read_only") == [word])
-
-    def publish(self) -> None:
-        for each in () if self.is_mysql else (self.first, self.second):
-            each.sql("BEGIN READ WRITE; CREATE PUBLICATION cobnut FOR TABLE texts; COMMIT")
-
-    def switch_to(self, database: RemoteTable) -> None:
-        """It promotes first, since a slow test would otherwise cause an outage."""
-        self.set_read_only(database, False)
-        self.set_read_only(self.second if database is self.first else self.first, True)
 
 
 def check_writing_map(fixture: StoreFixture, pair: Pair) -> None:
@@ -128,17 +89,6 @@ def test_stream_moves(fixture: StoreFixture, database: PostgresTable) -> None:
         until("the map is in step", lambda: not is_error(client.call("MAP.SYNC", MAP)))
         assert client.call("GET", "m:1") == value
         until("the stream is there", lambda: primary.sql("SELECT active FROM pg_replication_slots") == ["t"])
-
-
-def await_rows(node: StoreNode, value: bytes) -> None:
-    until(f"the map is in step, and has {value!r}",
-          lambda: node.ask("MAP.SYNC", MAP) == b"OK" and node.ask("GET", "m:1") == value)
-
-
-def await_refusal(node: StoreNode, cause: str) -> None:
-    """A row that no server has cannot come from memory."""
-    until(f"loads fail since {cause}", lambda: cause in str(node.ask("GET", "m:none")))
-    assert is_error(node.ask("MAP.SYNC", MAP), "STORE")
 
 
 def mirror_after_switchover(fixture: StoreFixture, database: RemoteTable) -> tuple[Pair, StoreNode]:

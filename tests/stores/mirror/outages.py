@@ -5,6 +5,7 @@ import time
 
 from tests.harness import until
 from tests.harness.fixtures.follow import SHORT, pass_bound
+from tests.harness.fixtures.host_pairs import MIRRORS, Pair, await_refusal, await_rows
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import MAP, StoreNode, follow as replica_of, map_of
 from tests.harness.marks import long
@@ -12,7 +13,6 @@ from tests.harness.preload import set_passed_seconds
 from tests.harness.relay import Link, Pipe, Relay
 from tests.harness.resp import is_error
 from tests.harness.values import await_sync
-from tests.stores.hosts import MIRRORS, Pair, await_refusal, await_rows
 
 from .ages import STEADY_SEARCH, await_logged_age, steady_prices
 from .fixture import COUNT, MIRROR, MirrorFixture
