@@ -1,9 +1,8 @@
 // Accepts all connections on the first loop, and gives each to the loop that has the fewest. If
 // each loop listened by itself (SO_REUSEPORT), the kernel would choose by a hash: of 50 connections
 // on 8 loops the busiest would get 1.6 times its share (simulation). A connection may move later
-// (gathering/README.md). Also refuses connections,
-// because of maxclients or protected mode. Owner: the first loop's thread; CONFIG SET calls move()
-// on any.
+// (net/gathering/README.md). Also refuses connections, because of maxclients or protected mode.
+// Owner: the first loop's thread; CONFIG SET calls move() on any.
 #pragma once
 
 #include <atomic>

@@ -44,7 +44,7 @@ class Connection final : private Stream::Owner, public Session {
   bool awaits_greeting() const { return awaits_greeting_; }
   void turn_away();
 
-  // -- for a move to another loop (gathering/README.md)
+  // -- for a move to another loop (net/gathering/README.md)
   bool is_pinned() const { return has_subscriber || client.monitor || info().is_pinned.load(); }
   bool can_move_now() const;
   void set_gathered(bool is_gathered) { is_gathered_ = is_gathered; }

@@ -1,7 +1,7 @@
 """Differential tester: the same random commands to a reference server and to ours, reply by reply.
 
 usage: python3 -m tests.differ [--binary build/cobnut] [--reference valkey|redis|PATH] [--types hash,set] [--seed N]
-                               [--count N] [--resp 2|3|both] [--all] [--compression] [--layouts]
+                               [--count N] [--resp 2|3|both] [--all] [--compression [--compress-all]] [--layouts]
 
 The reference is valkey-server 8.0.1, which answers as Redis 7.2 (redis-compat/fetch gets it); `redis` is Debian's
 redis-server 7.0.15.
@@ -353,7 +353,9 @@ def arguments():
     parser.add_argument("--count", type=int, default=20000, help="commands a protocol")
     parser.add_argument("--resp", choices=["2", "3", "both"], default="both")
     parser.add_argument("--all", action="store_true", help="go on after a difference, without that command")
-    parser.add_argument("--compression", action="store_true", help="our server compresses every string and inner block")
+    parser.add_argument("--compression", action="store_true", help="our server compresses, after a tiny sample")
+    parser.add_argument("--compress-all", action="store_true",
+                        help="with --compression: even what does not shrink; short strings may change their encoding")
     parser.add_argument("--layouts", action="store_true", help="our server gives every packed hash a layout")
     options = parser.parse_args()
     options.binary = os.environ.get("COBNUT_TEST_BINARY") or options.binary
@@ -375,7 +377,7 @@ def main():
         signal.signal(number, lambda number, _: sys.exit(128 + number))
     with ours_server, reference_server(options.reference, FLAGS) as theirs_server:
         if options.compression:
-            compression.turn_on_for_all(ours_server)
+            (compression.turn_on_for_all if options.compress_all else compression.turn_on)(ours_server)
         if options.layouts:
             layouts.force(ours_server)
         for protocol in protocols:

@@ -24,7 +24,9 @@ set(all_types --types string,key,hash,set,stream,list,zset,geo,bitmap,hll)
 cobnut_script_test(differ integration ${differ} --count 38000 ${all_types})
 cobnut_script_test(differ_briefly "integration;quick_asan" ${differ} --count 12000 --seed 2 ${all_types})
 cobnut_script_test(differ_with_compression integration
-                   ${differ} --compression --count 20000 --resp 2 --types string,key,bitmap,hll,list,stream)
+                   ${differ} --compression --count 20000 --resp 2 --types string,key,bitmap,hll)
+cobnut_script_test(differ_with_compressed_blocks integration
+                   ${differ} --compression --compress-all --count 20000 --resp 2 --types list,stream)
 cobnut_script_test(differ_with_layouts integration ${differ} --layouts --count 20000 --resp 2 --types hash,key)
 cobnut_script_test(differ_with_tier integration
                    env COBNUT_TEST_TIER=always ${differ} --count 20000 --resp 2 --types string,key,hash,bitmap,hll)

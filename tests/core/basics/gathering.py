@@ -1,6 +1,8 @@
 """Clients that move between threads, and notice nothing of it."""
+import functools
 import itertools
 import os
+from collections.abc import Callable
 
 from tests.harness import Client, Fixture, resp
 from tests.harness.certificates import Authority
@@ -9,9 +11,10 @@ from tests.harness.requests import lines
 
 THREADS = 4
 FLAGS = ["--threads", THREADS, "--appendonly", "yes", "--appendfsync", "always", "--save", ""]
+Step = Callable[[], None]
 
 
-def counting(client: Client, key: str):
+def counting(client: Client, key: str) -> Step:
     """It always has a request under way, and the first half of the next one."""
     request, counts = resp.encode(["INCR", key]), itertools.count(1)
     first_half, second_half = request[:len(request) // 2], request[len(request) // 2:]
@@ -23,7 +26,7 @@ def counting(client: Client, key: str):
     return step
 
 
-def watching(client: Client):
+def watching(client: Client) -> Step:
     def step() -> None:
         for is_changed in (False, True):
             client.ok("WATCH watched")
@@ -34,7 +37,7 @@ def watching(client: Client):
     return step
 
 
-def working(worker: Client, producer: Client):
+def working(worker: Client, producer: Client) -> Step:
     def step() -> None:
         worker.send_requests(lines("BLPOP jobs 0; WAIT 1 1; WAITAOF 1 1 1"))
         producer.call("RPUSH", "jobs", "job")
@@ -43,7 +46,7 @@ def working(worker: Client, producer: Client):
     return step
 
 
-def publishing(publisher: Client, subscriber: Client):
+def publishing(publisher: Client, subscriber: Client) -> Step:
     subscriber.expect("SUBSCRIBE news", "[subscribe news 1]")
 
     def step() -> None:
@@ -71,7 +74,7 @@ def test_moves_with_tls(fixture: Fixture) -> None:
         for client in clients:
             client.ok("AUTH ann any")
         steps = [counting(client, f"key{number}") for number, client in enumerate(clients[2:])]
-        steps += [lambda client=client: client.expect("ACL WHOAMI", "ann") for client in clients[:2]]
+        steps += [functools.partial(client.expect, "ACL WHOAMI", "ann") for client in clients[:2]]
         repeat_through_moves(server, steps, moves=20)
         for client in clients:
             client.close()
