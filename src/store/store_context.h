@@ -31,7 +31,7 @@ struct StoreContext {
 
   // A master without slots follows a mirrored table too, to know the keys of its first slot (F19).
   bool awaits_slots() const {
-    return store.mirror != nullptr && server.cluster.shows_slots() && server.lifecycle.has_data() &&
+    return store.mirror != nullptr && server.lifecycle.has_data() && server.cluster.shows_slots() &&
            !server.replication.is_replica.load() && !server.cluster.is_down.load() &&
            !server.has_slots();
   }

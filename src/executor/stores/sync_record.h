@@ -23,7 +23,7 @@ inline bool try_update_sync_record(Server& server, Mirror& mirror) {
 }
 
 inline void remove_delivered_sync_record(Server& server, Mirror& mirror) {
-  if (server.cluster.shows_slots() && server.lifecycle.has_data() && may_publish(server) &&
+  if (server.lifecycle.has_data() && server.cluster.shows_slots() && may_publish(server) &&
       !mirror.undelivered_sync_us() &&
       !server.replica_set_records.get(mirror.sync_record_name()).empty())
     try_update_sync_record(server, mirror);
