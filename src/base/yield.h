@@ -14,9 +14,9 @@
 
 namespace cobnut {
 
-// Decides when a thread yields. It gives away at most three times as long as it has worked, so it
-// cannot starve. A long yield costs extra: the other thread was busy, and gets its fair share of
-// the core anyway. All times are monotonic.
+// Decides when a thread yields. It gives away no more time than it has worked, so it cannot
+// starve. A long yield costs extra: the other thread was busy, and gets its fair share of the core
+// anyway. All times are monotonic.
 class YieldBudget {
  public:
   static constexpr int64_t kWorkUsMin = 50;  // between two yields
@@ -24,12 +24,8 @@ class YieldBudget {
   static constexpr int64_t kStepUsMax = 500;
   // The credit outlasts a few stalls of the machine, however long they are.
   static constexpr int64_t kCostUsMax = 25'000, kCreditUsMax = 4 * kCostUsMax;
-  // A thread without credit makes requests wait for a tick. Their backlog prolongs its next yield,
-  // so it stays without credit. The two limits below therefore leave room for a loop that needs
-  // half of the core, and for its bursts.
-  static constexpr int64_t kYieldUsPerCreditUs = 3;
   // Each microsecond of a yield beyond kShortYieldUs costs so many more.
-  static constexpr int64_t kShortYieldUs = 750, kPenalty = 7;
+  static constexpr int64_t kShortYieldUs = 250, kPenalty = 7;
 
   bool is_due_after_step(int64_t now_us) {
     if (now_us - since_us_ < kWorkUsMin) return false;
@@ -39,8 +35,7 @@ class YieldBudget {
   }
   void end_yield(int64_t now_us) {
     const int64_t away_us = now_us - since_us_;
-    const int64_t cost_us =
-        away_us / kYieldUsPerCreditUs + kPenalty * std::max<int64_t>(away_us - kShortYieldUs, 0);
+    const int64_t cost_us = away_us + kPenalty * std::max<int64_t>(away_us - kShortYieldUs, 0);
     credit_us_ -= std::min(cost_us, kCostUsMax);
     since_us_ = now_us;
   }

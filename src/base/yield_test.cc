@@ -28,24 +28,14 @@ TEST_CASE("yield: beside a loop with time to spare, each step yields unless it i
   CHECK(SimulatedThread().run(1000, YieldBudget::kWorkUsMin / 10, 1) == 100);
 }
 
-TEST_CASE("yield: the work keeps a quarter of the time, and more beside an always busy thread") {
+TEST_CASE("yield: the work keeps half of the time, and more beside a thread that is always busy") {
   const auto lost_us_of_second = [](int64_t yield_us) {
     SimulatedThread thread;
     thread.run(10'000, 100, yield_us);  // uses the credit up
     return thread.run(10'000, 100, yield_us) * yield_us;
   };
-  CHECK(lost_us_of_second(600) == 3'000'000);
+  CHECK(lost_us_of_second(200) == 1'000'000);
   CHECK(lost_us_of_second(4000) < 200'000);
-}
-
-TEST_CASE("yield: each step yields beside a loop that needs half of the core, in bursts") {
-  for (const int burst_steps : {5, 10}) {
-    SimulatedThread thread;
-    int64_t yields = 0;
-    for (int i = 0; i < 1000; i++)
-      yields += thread.run(burst_steps - 1, 60, 1) + thread.run(1, 60, 60 * burst_steps);
-    CHECK(yields == 1000 * burst_steps);
-  }
 }
 
 TEST_CASE("yield: one stall of the machine changes nothing") {
