@@ -99,7 +99,7 @@ def row_names() -> list[str]:
             mirror.ROW_NAMES + suggestions.ROW_NAMES + huge_keys.ROW_NAMES + queues.ROW_NAMES +
             list(search_rows.ROWS) + list(tier_rows.ROWS) + compression.ROW_NAMES + cores.ROW_NAMES +
             crowds.ROW_NAMES + list(peaks.ROWS) + list(latency.ROWS) + list(hash_rows.ROWS) + list(archive.ROWS) +
-            list(host_rows.ROWS | host_rows.UNLISTED_ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
+            list(host_rows.ROWS) + list(eviction_rows.ROWS) + COMMAND_ROWS)
 
 
 def keys_of(options: argparse.Namespace) -> int:
@@ -311,7 +311,7 @@ class Bench:
             placed = placed_rows(self.options)
             placed.run(tier_rows.PAGE, tier_rows.ROWS,
                        TierSetting(self.alone, self.options.quick, self.options.tier_floor))
-            host_rows.run(placed, HostSetting(self.beside_peer, self.options.earlier))
+            placed.run(host_rows.PAGE, host_rows.ROWS, HostSetting(self.beside_peer, self.options.earlier))
             run_eviction_rows(self.options, self.beside_peer)
             placed.run(latency.PAGE, latency.ROWS, latency.Measurements(self.beside_peer))
             hash_rows.run(placed, self.beside_peer, self.options.earlier)
@@ -375,7 +375,7 @@ def compare(options: argparse.Namespace) -> None:
         hash_rows.run(placed_rows(options), run, options.earlier)
         return
     if has_only(options, "hosts"):
-        host_rows.run(placed_rows(options), HostSetting(run, options.earlier))
+        placed_rows(options).run(host_rows.PAGE, host_rows.ROWS, HostSetting(run, options.earlier))
         return
     result = comparison.measure(run, command_of(options), is_whole=not options.rows)
     caption = pages.caption(result) if result.is_whole else pages.cores_caption(result)

@@ -101,7 +101,7 @@ class Examples(unittest.TestCase):
         self.assertIn("| geometric mean | 0.50 |", text)
         self.assertIn("| `SLOW <1>` | 2.00 |", text)
         self.assertNotIn("FAST", text)
-        self.assertLessEqual({row.replace("_", " ") for row in cost_rows.ROWS}, set(pages.MARKED.findall(text)))
+        self.assertLessEqual(set(pages.marks_of(cost_rows.ROWS)), set(pages.MARKED.findall(text)))
 
 
 if __name__ == "__main__":

@@ -105,6 +105,12 @@ class Pages(unittest.TestCase):
         pages.write(COMPARISON, self.root)
         self.assertEqual(self.files(), written)
 
+    def test_a_table_without_a_name_is_left_out(self) -> None:
+        pages.write(COMPARISON, self.root)
+        written = self.files()
+        pages.write(COMPARISON._replace(tables=[*COMPARISON.tables, Table("", "ns", [Figure("a", [1, 2])])]), self.root)
+        self.assertEqual(self.files(), written)
+
     def test_a_table_brings_its_own_plot(self) -> None:
         pages.write(COMPARISON._replace(tables=[Table("cpu", "µs", [], picture="<svg/>")], is_whole=False), self.root)
         self.assertEqual(self.files()[self.root / "docs/benchmarks/cpu.svg"], "<svg/>")
@@ -154,7 +160,7 @@ class Search(unittest.TestCase):
         (root / "docs/benchmarks").mkdir(parents=True)
         shutil.copy(Path(ROOT, rows.PAGE), root / rows.PAGE)
         result = Result(COMPARISON.tables[1:], curves.draw("Recall", COMPARISON.servers, [self.CURVE] * 2))
-        for written, row in enumerate(rows.ROWS, 1):
+        for written, row in enumerate(sorted(rows.ROWS.keys() - pages.UNLISTED_ROWS), 1):
             rows.write(row, result, "a machine", "make it", root)
             self.assertEqual((root / rows.PAGE).read_text(encoding="utf-8").count("`make it`"), written)
             self.assertEqual(len(ElementTree.parse(root / f"docs/benchmarks/{row}.svg").findall(f"{SVG}polyline")), 2)
@@ -163,13 +169,13 @@ class Search(unittest.TestCase):
 class Hashes(unittest.TestCase):
     def test_each_row_has_one_place_in_the_real_page(self) -> None:
         self.assertEqual(pages.MARKED.findall(Path(ROOT, hash_rows.PAGE).read_text(encoding="utf-8")),
-                         [row.replace("_", " ") for row in hash_rows.ROWS])
+                         pages.marks_of(hash_rows.ROWS))
 
 
 class Tier(unittest.TestCase):
     def test_each_row_has_one_place_in_the_real_page(self) -> None:
         self.assertEqual(pages.MARKED.findall(Path(ROOT, tier_rows.PAGE).read_text(encoding="utf-8")),
-                         [row.replace("_", " ") for row in tier_rows.ROWS])
+                         pages.marks_of(tier_rows.ROWS))
 
     def test_the_floor_is_judged_only_if_it_has_run(self) -> None:
         verdicts = ["| GET, as a ratio to memcached | µs | 0.50 | 0.6 |  | must |",
@@ -182,7 +188,7 @@ class Tier(unittest.TestCase):
 class Hosts(unittest.TestCase):
     def test_each_row_has_one_place_in_the_real_page(self) -> None:
         self.assertEqual(pages.MARKED.findall(Path(ROOT, host_rows.PAGE).read_text(encoding="utf-8")),
-                         [row.replace("_", " ") for row in host_rows.ROWS])
+                         pages.marks_of(host_rows.ROWS))
 
     def test_each_target_is_judged_at_its_shards_turn_by_turn(self) -> None:
         table, targets = shard_rows.against_few(
@@ -196,13 +202,13 @@ class Hosts(unittest.TestCase):
 class Archive(unittest.TestCase):
     def test_each_row_has_one_place_in_the_real_page(self) -> None:
         self.assertEqual(pages.MARKED.findall(Path(ROOT, archive.PAGE).read_text(encoding="utf-8")),
-                         [row.replace("_", " ") for row in archive.ROWS])
+                         pages.marks_of(archive.ROWS))
 
 
 class Latency(unittest.TestCase):
     def test_each_row_has_one_place_in_the_real_page(self) -> None:
         self.assertEqual(pages.MARKED.findall(Path(ROOT, latency.PAGE).read_text(encoding="utf-8")),
-                         [row.replace("_", " ") for row in latency.ROWS])
+                         pages.marks_of(latency.ROWS))
 
     def test_the_charts_share_a_logarithmic_scale(self) -> None:
         cases = {f"{ms} ms": [[ms] * len(percentile_plot.PERCENTILES)] for ms in (0.1, 1, 10)}

@@ -139,7 +139,7 @@ class Playing(WithFile):
 class Page(unittest.TestCase):
     def test_each_row_has_one_place(self) -> None:
         self.assertEqual(pages.MARKED.findall(Path(ROOT, rows.PAGE).read_text(encoding="utf-8")),
-                         [row.replace("_", " ") for row in rows.ROWS])
+                         pages.marks_of(rows.ROWS))
 
     def test_misses_at_equal_memory_are_never_extrapolated(self) -> None:
         line = [(2, 50), (8, 30), (32, 20)]

@@ -30,7 +30,7 @@ class Figure(NamedTuple):
 
 
 class Table(NamedTuple):
-    name: str  # in the mark that gives its place in the manual
+    name: str  # in the mark that gives its place in the manual; empty if it has no mark of its own
     heading: str  # the unit, if all figures have the same
     figures: list[Figure]
     columns: Sequence[str] = ()  # by default the servers

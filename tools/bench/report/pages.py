@@ -7,7 +7,7 @@ a run of its own, and is no part of a comparison. Targets and verdicts go only t
 import math
 import re
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from tests.harness import ROOT
@@ -24,6 +24,14 @@ MARKED = re.compile(BEGIN.format("([a-z ]+)") + "(?:(?!<!--).)*" + END, re.DOTAL
 COLUMNS = 130
 FOLLOWING, MIRROR, JSON_AND_BLOOM, POGOCACHE = "following", "mirror", "json and bloom", "pogocache"
 SECTIONS = {FOLLOWING, MIRROR, JSON_AND_BLOOM, POGOCACHE}
+# These rows guard against regressions. They help no user decide, so they go only to the terminal.
+UNLISTED_ROWS = {"costs_instructions", "costs_scripts", "eviction_instructions", "hosts_asking", "hosts_features",
+                 "hosts_threads", "search_growth", "search_others"}
+
+
+def marks_of(rows: Iterable[str]) -> list[str]:
+    """Returns the names of the marks that a page needs for these rows."""
+    return [row.replace("_", " ") for row in rows if row not in UNLISTED_ROWS]
 
 
 def markdown(table: Table, servers: Sequence[str]) -> str:
@@ -104,11 +112,11 @@ def write_section(name: str, tables: Sequence[Table], machine: str, command: str
 
 
 def write(comparison: Comparison, root: Path) -> list[str]:
-    """Returns the names of the files. Writes none of them unless each table has exactly one place.
+    """Returns the names of the files. Writes none of them unless each named table has exactly one place.
 
     A comparison that is not whole leaves the other tables and the plot as they are.
     """
-    parts = {table.name: markdown(table, comparison.servers) for table in comparison.tables}
+    parts = {table.name: markdown(table, comparison.servers) for table in comparison.tables if table.name}
     parts["cores run"] = cores_caption(comparison)
     if comparison.is_whole:
         parts["run"] = caption(comparison)

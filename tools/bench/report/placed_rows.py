@@ -24,7 +24,7 @@ class PlacedRows(NamedTuple):
             shown = pages.markdown(table, ())
             verdicts = pages.targets([table._replace(figures=targets)]) if targets else ""
             print(f"\n{row} took {time.monotonic() - began:.0f} s\n\n{shown}\n\n{verdicts}", flush=True)
-            if self.writes_docs:
+            if self.writes_docs and row not in pages.UNLISTED_ROWS:
                 parts = [shown]
                 if table.picture:
                     Path(ROOT, page).with_name(f"{row}.svg").write_text(table.picture, encoding="utf-8")

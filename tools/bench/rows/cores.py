@@ -145,7 +145,7 @@ def scaling(wanted: Callable[[str], bool], run: Run) -> list[Table]:
     return [Table("threads", "commands per second, without sockets", without, columns),
             Table("threads with sockets", f"commands per second, with {SOCKET_US} µs for the sockets of each pipeline",
                   with_sockets, columns),
-            Table("cache line", "ns", [handover], ["median", "least", "most"])]
+            Table("", "ns", [handover], ["median", "least", "most"])]
 
 
 def cpu_us(run: Run, servers: Sequence[Metered], command: Command, core: int | None) -> list[float]:
@@ -178,7 +178,7 @@ def short_scripts(run: Run) -> Table:
             server.ask("SCRIPT", "LOAD", INCR)
         figures = [Figure(command.case, cpu_us(run, servers, command, load.LOAD_CORE), Limits(EVAL_MUST, LEAST))
                    for command in (EVALSHA, EVAL)]
-    return Table("short scripts", "µs of server CPU per operation, one thread", figures)
+    return Table("", "µs of server CPU per operation, one thread", figures)
 
 
 def measure(wanted: Callable[[str], bool], run: Run) -> list[Table]:

@@ -2,7 +2,6 @@
 from collections.abc import Callable
 
 from ...report.figures import Result
-from ...report.placed_rows import PlacedRows
 from . import core_rows, shard_rows, thread_rows
 from .setting import Setting
 
@@ -17,11 +16,5 @@ ROWS: dict[str, Callable[[Setting], Result]] = {
     "hosts_cache_small": thread_rows.small_cache,
     "hosts_cache_large": thread_rows.large_cache,
     "hosts_model": core_rows.model,
+    "hosts_threads": core_rows.second_thread,
 }
-# This row judges a build against an earlier one. The manual has its loads from the rows `cores`.
-UNLISTED_ROWS: dict[str, Callable[[Setting], Result]] = {"hosts_threads": core_rows.second_thread}
-
-
-def run(placed: PlacedRows, setting: Setting) -> None:
-    placed.run(PAGE, ROWS, setting)
-    placed._replace(writes_docs=False).run(PAGE, UNLISTED_ROWS, setting)

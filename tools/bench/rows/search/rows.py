@@ -45,6 +45,6 @@ def run(wanted: Callable[[str], bool], setting: Setting, writes_docs: bool, comm
             result = ROWS[row](setting)
         print(f"\n{row} took {sum(os.times()[:4]) - before:.0f} s of CPU\n\n{pages.for_terminal(result.tables)}",
               flush=True)
-        if writes_docs:
+        if writes_docs and row not in pages.UNLISTED_ROWS:
             write(row, result, judged.machine(), command_of(row), Path(ROOT))
             print(f"\nwrote {PAGE}")
