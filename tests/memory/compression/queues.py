@@ -124,6 +124,19 @@ def test_full_server_drains(fixture: Fixture) -> None:
     until("it takes jobs again", lambda: not is_error(server.ask("RPUSH", LIST, "more")))
 
 
+def test_copy_of_backlog(fixture: Fixture) -> None:
+    """COPY refuses a queue whose plain record for the AOF would exceed maxmemory, and copies it without the AOF"""
+    for has_log in (True, False):
+        server = start(fixture, *ON, "--appendonly", "yes" if has_log else "no")
+        send(server, additions(5 * JOBS))
+        server.order("CONFIG", "SET", "maxmemory", 3 * JOBS * len(job(0)) + used_memory(server) // 4)
+        for key in (LIST, STREAM):
+            reply = server.ask("COPY", key, "copy", "REPLACE")
+            assert is_error(reply, "OOM the value would take") if has_log else reply == 1, (key, reply)
+        server.order("CONFIG", "SET", "maxmemory", 0)
+        assert server.ask("COPY", LIST, "copy", "REPLACE") == 1
+
+
 def test_full_queues_come_back(fixture: Fixture) -> None:
     """queues that fit only compressed fit again after a restart from either file, and on a replica"""
     master = start(fixture, *ON, "--maxmemory", LIMIT, "--appendonly", "yes")
