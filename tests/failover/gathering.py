@@ -2,13 +2,16 @@
 from __future__ import annotations
 
 import contextlib
+import subprocess
 
 from tests.harness import until
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.gathering import make_movable, moves_of, repeat_through_moves, set_gathered
 from tests.harness.marks import sanitized
+from tests.harness.programs import die_with_parent
 
 CLIENTS = 8
+SLOW_SCRIPT = "for _ = 1, 3e7 do end"
 
 
 @sanitized
@@ -29,6 +32,30 @@ def test_moved_reply_waits(group: Group) -> None:
     for replica in replicas:
         replica.resume()
     assert sorted(client.read() for client in clients) == list(range(1, CLIENTS + 1))
+
+
+def test_gathers_by_load(group: Group) -> None:
+    """by default, many backed writes gather the clients, and slow scripts spread them again"""
+    def is_gathered() -> bool:
+        return master.info("stats")["cobnut_clients_gathered"] == "1"
+
+    def spreads_after_script() -> bool:
+        master.ask("EVAL", SLOW_SCRIPT, 0)
+        return not is_gathered()
+
+    group.form(flags=["--threads", 4], timeout_ms=PATIENT_MS)
+    master = group.master()
+    assert not is_gathered()
+    writes = ["redis-benchmark", "-p", str(master.port), "-c", str(CLIENTS), "-l", "-t", "incr"]
+    with subprocess.Popen(writes, stdout=subprocess.DEVNULL, preexec_fn=die_with_parent) as load:
+        try:
+            until("the clients are gathered", lambda: is_gathered() and moves_of(master) > 0)
+            moves = moves_of(master)
+            until("they are to spread", spreads_after_script)
+            until("they have moved again", lambda: moves_of(master) > moves)
+            assert load.poll() is None
+        finally:
+            load.kill()
 
 
 @sanitized
