@@ -8,7 +8,7 @@ void Handshake::start(Loop& loop, const ConnectOptions& to) {
   until_ms_ = loop.now_ms() + kMostMs;
   Result<int> socket = begin_connecting(to);
   if (!socket.ok() || !stream_.open(loop, *socket)) return done_(*this, -1);
-  stream_.await_writable();
+  on_writable();  // A master on this host has answered already.
 }
 
 void Handshake::tick(int64_t now_ms) {

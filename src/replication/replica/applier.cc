@@ -83,7 +83,8 @@ void Applier::apply(StreamPart part, uint64_t role_epoch) {
 // Scripts and commands over many keys stay on the loops. They may take long, and this thread must
 // answer its peers meanwhile.
 bool Applier::is_short() {
-  if (part_.bytes->size() > kShortBytesMax) return false;
+  if (part_.requests.size() > kShortRequestsMax || part_.bytes->size() > kShortBytesMax)
+    return false;
   plan_.choose(0, part_.requests.size());
   return plan_.scope() == ShardScope::kPlain;
 }

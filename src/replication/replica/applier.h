@@ -100,8 +100,8 @@ class Applier final : private MultiShardJob {
   static constexpr int64_t kSliceUs = 200, kSliceUsPerShard = 1;
   static constexpr size_t kToldMax = 10;  // maximum number of failures logged for one part
 
-  // Maximum size of a part that the replication thread applies itself: about 38 SETs of 64 bytes.
-  static constexpr size_t kShortBytesMax = 4096;
+  // Limits of a part that the replication thread applies itself.
+  static constexpr size_t kShortRequestsMax = 128, kShortBytesMax = 128 << 10;
 
   // Applies a short part from the replication thread's run queue, so that apply() never calls
   // `done` directly.
