@@ -67,6 +67,7 @@ _cobnut_flags="
   --aof_rewrite_cpulist
   --search-threads
   --search-timeout
+  --mirror-always-keeps-age
   --search-default-dialect
   --search-min-prefix
   --databases
@@ -441,6 +442,7 @@ _cobnut() {
     --gather-clients) words="auto always never" ;;
     --search-threads) words="0" ;;
     --search-timeout) words="30000" ;;
+    --mirror-always-keeps-age) words="yes no" ;;
     --search-default-dialect) words="1" ;;
     --search-min-prefix) words="2" ;;
     --databases) words="16" ;;

@@ -209,6 +209,13 @@ const Option kTable[] = {
      .runtime = Runtime::kShared,
      .doc = "Milliseconds after which a query without TIMEOUT fails, waiting included; 0: never."},
     {.table = "search",
+     .name = "mirror-always-keeps-age",
+     .field = &Options::mirror_always_keeps_age,
+     .runtime = Runtime::kShared,
+     .ours = true,
+     .doc = "A mirror answers queries at once also after a failover or a crash that may have lost "
+            "writes. They may then miss commits from before MAP.SYNC, within max-stale."},
+    {.table = "search",
      .name = "search-default-dialect",
      .field = &Options::search_default_dialect,
      .min = 1,

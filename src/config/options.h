@@ -97,6 +97,7 @@ struct Options {
   // search
   int64_t search_threads = 0;
   int64_t search_timeout = 30'000;  // ms
+  bool mirror_always_keeps_age = false;
   int64_t search_default_dialect = 1;
   int64_t search_min_prefix = 2;
 

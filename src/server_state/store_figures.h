@@ -15,6 +15,7 @@ struct LiveTuning {
   std::atomic<int64_t> queue_keys{0};
   std::atomic<int64_t> queue_bytes{0};
   std::atomic<bool> misses_on_error{false};
+  std::atomic<bool> always_keeps_age{false};  // the option mirror-always-keeps-age
 };
 
 // How far the writing of a store has come. The writer sets these, except for the last two.

@@ -33,6 +33,7 @@ void tune(Store& store, const StoreTuning& tuning, const Options& options) {
       static_cast<int64_t>(options.maxmemory > 0 ? options.maxmemory / 10 : kQueueBytes));
   store.freshness.max_stale_ms.store(tuning.max_stale_ms);
   store.tuning.misses_on_error.store(tuning.on_error == StoreOnError::kMiss);
+  store.tuning.always_keeps_age.store(options.mirror_always_keeps_age);
 }
 
 void attach(Mirror& mirror, const ShardMap& shards, bool is_in_force) {

@@ -173,8 +173,9 @@ class Stores {
   std::function<void()> before_new_replica = [] {}, save_tenure = [] {};
   // It runs before a replica becomes a master, with all shards held.
   std::function<void()> before_promotion = [] {};
-  // The start has read the log of a graceful stop. Fixed before clients are served.
-  bool has_all_changes = false;
+  // These three are fixed before clients are served.
+  bool has_read_log = false;      // The start has read a log that is no backup.
+  bool has_all_changes = false;   // That log ends with a graceful stop.
   uint64_t first_role_epoch = 0;  // the role epoch at that start
   // Counts the writes that have succeeded after a failure. Each may unblock another failed write.
   std::atomic<uint64_t> recovered_writes{0};

@@ -100,7 +100,10 @@ bool Tenure::is_current() const {
 
 void Tenure::follow() {
   const std::vector<StorePointer> stores = server_.stores.all();
-  if (std::ranges::none_of(stores, &Store::writes)) return;
+  const auto needs_file = [](const StorePointer& store) {
+    return store->writes() || store->mirror != nullptr;
+  };
+  if (std::ranges::none_of(stores, needs_file)) return;
   const bool is_replica = server_.replication.is_replica.load();
   const bool works = std::ranges::all_of(
       stores, [](const StorePointer& store) { return !store->writes() || store->stats().is_up; });

@@ -7,8 +7,8 @@
 //   replicas 2        how many replicas it had, each of which may since have been promoted
 //   lineage 815...    Stores::lineage. Version 0.6.0 removes this line, and so ends the lineage
 //
-// Only a server with a map that writes, and with an AOF in its directory, has the file. A start
-// that finds no file trusts its AOF. Any thread that holds no shard may use this class.
+// Only a server with a mirror or a map that writes, and with an AOF in its directory, has the file.
+// A start that finds no file trusts its AOF. Any thread that holds no shard may use this class.
 #pragma once
 
 #include <cstdint>

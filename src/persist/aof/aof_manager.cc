@@ -158,6 +158,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
 // REQUIRES: all shards are held.
 void AofManager::judge_outbox(const std::string& directory, bool ends_cleanly) {
   const bool is_snapshot = has_snapshot_mark(directory);
+  server_.stores.has_read_log = !is_snapshot;
   server_.stores.has_all_changes = ends_cleanly && !is_snapshot;
   const std::string records = set_aside_at_start(server_, is_snapshot);
   if (!records.empty()) feed_.write_for_log(records, kOutboxFormat);

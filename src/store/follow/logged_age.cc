@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "rdb/crc64.h"
+#include "store/tenure.h"
 
 namespace cobnut::store {
 namespace {
@@ -96,11 +97,25 @@ std::optional<int64_t> LoggedAge::date_without_database(const AgeRecord& record)
   return std::nullopt;
 }
 
+// Otherwise the predecessor may have answered a MAP.SYNC whose rows are lost. Its reply has waited
+// for the kernel, for the backups, and with appendfsync always for the disk.
+bool LoggedAge::has_acknowledged_changes(const AgeRecord& record, uint64_t role_epoch) const {
+  const Stores& stores = server_.stores;
+  if (role_epoch != stores.first_role_epoch)
+    return stores.promotion_in(role_epoch).succession != Succession::kSome;
+  const bool is_same_boot = record.machine.ms_before(MachineTime::now()).has_value();
+  return stores.has_read_log && context_.tenure.was_current() &&
+         (stores.has_all_changes || is_same_boot || server_.aof.gates_replies.load());
+}
+
 // Returns false if the database has not answered yet. Each doubt makes the rows older.
 bool LoggedAge::inherit(Bytes text, uint64_t role_epoch) {
   const uint64_t moves = mirror_.slots.moves();
   const std::optional<AgeRecord> record = AgeRecord::decode(text);
   if (!record || record->digest != digest() || has_open_slot(server_)) return true;
+  if (!context_.store.tuning.always_keeps_age.load() &&
+      !has_acknowledged_changes(*record, role_epoch))
+    return true;
   std::optional<int64_t> as_of_ms = date_without_database(*record);
   if (!as_of_ms) {
     const std::optional<Reading> now = read_clock();

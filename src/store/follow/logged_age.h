@@ -44,6 +44,7 @@ class LoggedAge {
   std::string digest() const;
   void date_as_replica();
   std::optional<int64_t> date_without_database(const AgeRecord& record) const;
+  bool has_acknowledged_changes(const AgeRecord& record, uint64_t role_epoch) const;
   bool inherit(Bytes text, uint64_t role_epoch);
   void remove_after_moves(uint64_t role_epoch);
   void write(int64_t as_of_ms, uint64_t role_epoch);

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from tests.harness import Server, until
-from tests.harness.failover_group import PATIENT_MS, Group
+from tests.harness.failover_group import BRISK_MS, PATIENT_MS, Group
 from tests.harness.fixtures.follow import ALL_KEYS, SHORT, SYNC, pass_bound
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import BEHIND, MAP, THROUGH, StoreNode, follow as replica_of, map_of
@@ -24,6 +24,7 @@ from .rules import await_whole
 from .table import HASHES, ROWS, STEADY
 
 STEADY_SEARCH = ("FT.SEARCH", "items", "@color:{steady}", "RETURN", 1, "price", "LIMIT", 0, 2 * STEADY)
+KEEPS_AGE = ("--mirror-always-keeps-age", "yes")
 PAUSE_SECONDS = 0.002  # between two searches
 LONG_SECONDS = 300
 
@@ -148,7 +149,7 @@ def test_age_survives(fixture: MirrorFixture) -> None:
     """after a stop, a kill and a promotion, queries work before any row can be compared; after a flush they do not"""
     items = fixture.create()
     node = fixture.mirror("", *DURABLE)
-    replica = replica_of(fixture, node)
+    replica = replica_of(fixture, node, *KEEPS_AGE)
     await_whole(node)
     await_logged_age(node)
     await_sync(node, replica)
@@ -223,9 +224,11 @@ def test_age_beside_writes(fixture: MirrorFixture) -> None:
 
 
 def test_group(fixture: MirrorFixture) -> None:
-    """in a group, the next master answers queries before it can compare any row"""
-    def facts(member: Server) -> dict[str, Any]:
-        return fields_of(member.ask("MAP.STORE", MAP))
+    """in a group, the next master answers queries before it can compare any row, also after a kill"""
+    def check_successor(former: Server) -> None:
+        until("another member leads", lambda: group.master() is not former)
+        until("it serves", lambda: fields_of(group.master().ask("MAP.STORE", MAP))["mirror-serving"] == 1)
+        steady_prices(group.master().ask(*STEADY_SEARCH))
 
     items = fixture.create()
     group = Group(fixture.binary, fixture.folder)
@@ -237,9 +240,11 @@ def test_group(fixture: MirrorFixture) -> None:
     await_logged_age(master)
     with items.locked():
         group.order_failover(master)
-        until("another member leads", lambda: group.master() is not master)
-        until("it serves", lambda: facts(group.master())["mirror-serving"] == 1)
-        steady_prices(group.master().ask(*STEADY_SEARCH))
+        check_successor(master)
+        group.await_whole()
+        for member in group.members:
+            member.configure("cluster-node-timeout", BRISK_MS)
+        check_successor(group.kill_master())
 
 
 def test_left_out_rows(fixture: MirrorFixture) -> None:

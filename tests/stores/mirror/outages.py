@@ -14,7 +14,7 @@ from tests.harness.relay import Link, Pipe, Relay
 from tests.harness.resp import is_error
 from tests.harness.values import await_sync
 
-from .ages import STEADY_SEARCH, await_logged_age, steady_prices
+from .ages import KEEPS_AGE, STEADY_SEARCH, await_logged_age, steady_prices
 from .fixture import COUNT, MIRROR, MirrorFixture
 from .rules import await_whole
 
@@ -83,10 +83,10 @@ def test_failover_without_database(fixture: MirrorFixture) -> None:
     await_logged_age(node)
     set_passed_seconds(fixture.clock(), -HOUR)  # Its clocks are behind, as those of another machine may be.
     with relay.watching(note):
-        far = replica_of(fixture, node)
+        far = replica_of(fixture, node, *KEEPS_AGE)
         until("the far replica has read the database's clock", is_answered.is_set)
     fixture.environment = {}
-    near = replica_of(fixture, node)
+    near = replica_of(fixture, node, *KEEPS_AGE)
     down_since = stop_database(fixture)
     node.kill()
     for replica in (near, far):

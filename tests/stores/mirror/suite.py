@@ -8,11 +8,12 @@ import random
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import ages, clusters, column_types, joins, limits, outages, resharding, rules, trials, views
+from . import ages, clusters, column_types, joins, limits, lost_writes, outages, resharding, rules, trials, views
 from .fixture import MirrorFixture
 
-SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, outages, clusters, resharding, joins, column_types,
-                                views), jobs=3, options="--seed 1", seconds=25, long_options="--seconds 60")
+SUITE = Suite(__doc__, tests_in(trials, limits, rules, ages, outages, lost_writes, clusters, resharding, joins,
+                                column_types, views),
+              jobs=3, options="--seed 1", seconds=25, long_options="--seconds 60")
 
 
 def main() -> int:
