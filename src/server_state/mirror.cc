@@ -246,7 +246,9 @@ void Mirror::promise(int64_t as_of_ms) {
 
 void Mirror::inherit(uint64_t role_epoch, int64_t as_of_ms) {
   const MutexLock lock(mutex_);
-  if (may_inherit(role_epoch)) age_.advance(role_epoch, as_of_ms);
+  if (!may_inherit(role_epoch)) return;
+  age_.advance(role_epoch, as_of_ms);
+  inherited_role_epoch_ = role_epoch;
 }
 
 // ---- in a cluster
@@ -261,17 +263,20 @@ std::optional<int64_t> Mirror::undelivered_sync_us() {
   const bool has_record = !server_.replica_set_records.get(sync_record_name_).empty();
   const int64_t now_us = monotonic_clock_us();
   const MutexLock lock(mutex_);
-  if (std::exchange(sync_role_epoch_, role_epoch) != role_epoch && has_record)
-    undelivered_sync_us_ = now_us;
-  if (undelivered_sync_us_ &&
-      (now_us - *undelivered_sync_us_) / 1000 > store_.freshness.max_stale_ms.load())
-    undelivered_sync_us_.reset();
-  return undelivered_sync_us_;
+  if (std::exchange(sync_role_epoch_, role_epoch) != role_epoch)
+    (has_record ? undelivered_sync_us_ : assumed_sync_us_) = now_us;
+  if (inherited_role_epoch_ == role_epoch || store_.tuning.always_keeps_age.load())
+    assumed_sync_us_.reset();
+  const std::optional<int64_t> began_us = std::max(undelivered_sync_us_, assumed_sync_us_);
+  const bool is_due =
+      began_us && (now_us - *began_us) / 1000 <= store_.freshness.max_stale_ms.load();
+  return is_due ? began_us : std::nullopt;
 }
 
 void Mirror::note_sync_delivered(int64_t began_us) {
   const MutexLock lock(mutex_);
-  if (undelivered_sync_us_ == began_us) undelivered_sync_us_.reset();
+  if (undelivered_sync_us_ <= began_us) undelivered_sync_us_.reset();
+  if (assumed_sync_us_ <= began_us) assumed_sync_us_.reset();
 }
 
 // ---- for the loader

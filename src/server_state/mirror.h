@@ -93,8 +93,9 @@ class Mirror final : public MutationListener {
 
   // -- in a cluster, the next query carries a MAP.SYNC to the other masters (X11)
   void note_sync(int64_t began_us);
-  // A predecessor's MAP.SYNC counts as begun at the first call in this role. One that is max-stale
-  // old needs no delivery. REQUIRES: the data are loaded.
+  // A predecessor's MAP.SYNC counts as begun at the first call in this role. A mirror that inherits
+  // no age may also lack the record of one, and so *assumes* it. One that is max-stale old needs no
+  // delivery. REQUIRES: the data are loaded.
   std::optional<int64_t> undelivered_sync_us();
   const std::string& sync_record_name() const { return sync_record_name_; }
   void note_sync_delivered(int64_t began_us);  // A later one stays undelivered.
@@ -185,6 +186,8 @@ class Mirror final : public MutationListener {
   bool awaits_scan_ GUARDED_BY(mutex_) = false;  // The scan has yet to find keys of a new slot.
   MirrorAge age_ GUARDED_BY(mutex_);
   std::optional<int64_t> undelivered_sync_us_ GUARDED_BY(mutex_);
+  std::optional<int64_t> assumed_sync_us_ GUARDED_BY(mutex_);
+  uint64_t inherited_role_epoch_ GUARDED_BY(mutex_) = UINT64_MAX;
   uint64_t sync_role_epoch_ GUARDED_BY(mutex_) =
       UINT64_MAX;  // It has read the record in this role.
   std::string cause_ GUARDED_BY(mutex_), method_cause_ GUARDED_BY(mutex_);

@@ -22,10 +22,11 @@ inline bool try_update_sync_record(Server& server, Mirror& mirror) {
   return is_done;
 }
 
-inline void remove_delivered_sync_record(Server& server, Mirror& mirror) {
-  if (server.lifecycle.has_data() && server.cluster.shows_slots() && may_publish(server) &&
-      !mirror.undelivered_sync_us() &&
-      !server.replica_set_records.get(mirror.sync_record_name()).empty())
+// Removes the record of a delivered MAP.SYNC, and sets that of an assumed one.
+inline void tend_sync_record(Server& server, Mirror& mirror) {
+  if (!server.lifecycle.has_data() || !server.cluster.shows_slots() || !may_publish(server)) return;
+  const bool has_record = !server.replica_set_records.get(mirror.sync_record_name()).empty();
+  if (mirror.undelivered_sync_us().has_value() != has_record)
     try_update_sync_record(server, mirror);
 }
 

@@ -152,7 +152,10 @@ bool is_dropped(IndexPointer index) {
 Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRequest request) {
   request.index = index->definition().name;
   request.field_count = index->definition().fields.size();
-  if (request.is_query()) request.hashes = {kKnowsTypes};
+  if (request.is_query()) {
+    request.hashes = {kKnowsTypes};
+    await_inherited_ages(task_, index->definition());
+  }
   const CarriedSyncs syncs(task_.server, index->definition());
   Result<Answers> answers = Answers();
   retry([&]() -> Status {

@@ -36,6 +36,16 @@ void await_sync(SearchTask& task, Store& store) {
 
 }  // namespace
 
+void await_inherited_ages(SearchTask& task, const search::Definition& definition) {
+  std::vector<StorePointer> stores = covered_stores(task.server, definition);
+  std::erase_if(stores, [](const StorePointer& store) {
+    Mirror* const mirror = store->mirror;
+    return mirror == nullptr || !mirror->undelivered_sync_us() || mirror->serves_queries();
+  });
+  if (!stores.empty() && task.server.has_slots())
+    QueryGate(task).pass(stores, QueryGate::NewSlots::kIgnored);
+}
+
 CarriedSyncs::CarriedSyncs(const Server& server, const search::Definition& definition) {
   for (const StorePointer& store : covered_stores(server, definition)) {
     if (store->mirror == nullptr) continue;

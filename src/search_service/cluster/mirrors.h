@@ -22,6 +22,10 @@ class SearchTask;
 // an importer is to leave to their owners (slot_claims.h).
 constexpr uint64_t kKnowsTypes = UINT64_MAX;
 
+// A mirror assumes a MAP.SYNC until it has inherited its age. So a query that comes right after a
+// failover waits for that first, and then needs no database.
+void await_inherited_ages(SearchTask& task, const search::Definition& definition);
+
 // The last MAP.SYNC of each covered mirror, if no query has carried it to the other masters yet.
 class CarriedSyncs {
  public:

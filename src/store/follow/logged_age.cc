@@ -101,8 +101,11 @@ std::optional<int64_t> LoggedAge::date_without_database(const AgeRecord& record)
 // for the kernel, for the backups, and with appendfsync always for the disk.
 bool LoggedAge::has_acknowledged_changes(const AgeRecord& record, uint64_t role_epoch) const {
   const Stores& stores = server_.stores;
-  if (role_epoch != stores.first_role_epoch)
-    return stores.promotion_in(role_epoch).succession != Succession::kSome;
+  if (role_epoch != stores.first_role_epoch) {
+    const Succession succession = stores.promotion_in(role_epoch).succession;
+    return succession == Succession::kAll ||
+           (succession == Succession::kBacked && server_.backups.fails_on_indeterminate.load());
+  }
   const bool is_same_boot = record.machine.ms_before(MachineTime::now()).has_value();
   return stores.has_read_log && context_.tenure.was_current() &&
          (stores.has_all_changes || is_same_boot || server_.aof.gates_replies.load());

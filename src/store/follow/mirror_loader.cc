@@ -22,7 +22,7 @@ constexpr int64_t kMirrorSleepMs = 50, kMirrorRetryMs = 250, kMirrorLogEveryMs =
 void MirrorLoader::run() {
   while (!context_.stops.load()) {
     logged_age_.tend();
-    remove_delivered_sync_record(server_, mirror_);
+    tend_sync_record(server_, mirror_);
     if (step()) {
       if (mirror_.serves_queries()) context_.store.note_change();
       continue;
@@ -62,10 +62,11 @@ bool MirrorLoader::work(int64_t now_ms) {
   return has_filled;
 }
 
-// A master without slots takes nothing over. It only scans, since it keeps no key.
+// A master without slots fences nobody, and takes nothing over. It only scans, since it keeps no key.
 bool MirrorLoader::may_load(int64_t now_ms) const {
-  if (!mirror_.has_stream() || !loader_.may_ask()) return false;
-  if (server_.leads(now_ms)) return context_.store.is_open(role_epoch_, now_ms);
+  if (!mirror_.has_stream()) return false;
+  if (server_.leads(now_ms))
+    return loader_.may_ask() && context_.store.is_open(role_epoch_, now_ms);
   return context_.awaits_slots() && context_.store.freshness.is_fresh(role_epoch_, now_ms) &&
          mirror_.settled() == mirror_.marked();
 }

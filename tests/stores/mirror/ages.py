@@ -223,6 +223,34 @@ def test_age_beside_writes(fixture: MirrorFixture) -> None:
     items.sql("COMMIT")
 
 
+def deliver_sync(node: StoreNode) -> None:
+    """Otherwise its successor would need the database, to carry its MAP.SYNC to the other masters."""
+    def is_removal_logged() -> bool:
+        log = b"".join(path.read_bytes() for path in sorted(pathlib.Path(node.folder).glob("log/*.log*")))
+        return log.rfind(b"sync:m:") > log.rfind(b"undelivered")
+
+    steady_prices(node.ask(*STEADY_SEARCH))
+    until("the AOF no longer has an undelivered MAP.SYNC", is_removal_logged)
+
+
+def mirror_in_group(fixture: MirrorFixture, *flags: str) -> Group:
+    """Its master has logged an age. No member fails over by itself yet."""
+    group = Group(fixture.binary, fixture.folder)
+    group.servers, group.endings = fixture.servers, fixture.endings
+    group.form(3, [*DURABLE, "--cluster-manual-failover-timeout", PATIENT_MS, "--shutdown-timeout", 0,
+                   "--map", f"{MAP} {map_of(fixture.items.fields, MIRROR)[MAP]}", *flags], timeout_ms=PATIENT_MS)
+    master = group.await_whole()
+    master.order("FT.CREATE", "items", *HASHES.schema.split())
+    await_logged_age(master)
+    return group
+
+
+def kill_master(group: Group) -> Server:
+    for member in group.members:
+        member.configure("cluster-node-timeout", BRISK_MS)
+    return group.kill_master()
+
+
 def test_group(fixture: MirrorFixture) -> None:
     """in a group, the next master answers queries before it can compare any row, also after a kill"""
     def check_successor(former: Server) -> None:
@@ -231,20 +259,13 @@ def test_group(fixture: MirrorFixture) -> None:
         steady_prices(group.master().ask(*STEADY_SEARCH))
 
     items = fixture.create()
-    group = Group(fixture.binary, fixture.folder)
-    group.servers, group.endings = fixture.servers, fixture.endings
-    group.form(3, [*DURABLE, "--cluster-manual-failover-timeout", PATIENT_MS, "--shutdown-timeout", 0,
-                   "--map", f"{MAP} {map_of(items.fields, MIRROR)[MAP]}"], timeout_ms=PATIENT_MS)
-    master = group.await_whole()
-    master.order("FT.CREATE", "items", *HASHES.schema.split())
-    await_logged_age(master)
+    group = mirror_in_group(fixture)
+    master = group.master()
     with items.locked():
         group.order_failover(master)
         check_successor(master)
         group.await_whole()
-        for member in group.members:
-            member.configure("cluster-node-timeout", BRISK_MS)
-        check_successor(group.kill_master())
+        check_successor(kill_master(group))
 
 
 def test_left_out_rows(fixture: MirrorFixture) -> None:

@@ -10,6 +10,7 @@ from tests.harness.resp import is_error
 from tests.harness.stores import signalled, store_programs
 from tests.harness.values import await_sync
 
+from .ages import deliver_sync
 from .column_types import EVENTS, ask, create_index, load_all, sync
 from .fixture import COUNT, MIRROR, NOT_WHOLE, MirrorFixture
 from .rules import await_whole
@@ -53,6 +54,21 @@ def await_error(node: StoreNode, query: list[object], ending: str) -> None:
     until(f"the error ends with {ending}", has_come)
 
 
+def await_undelivered_sync(node: StoreNode, lagging: StoreNode, price: int) -> None:
+    await_error(node, [*search(f"@price:[{price} {price}]"), "TIMEOUT", 1000],
+                f"it may lack commits from before MAP.SYNC (on the master {lagging.address})")
+
+
+def add_master(fixture: MirrorFixture, *masters: StoreNode) -> StoreNode:
+    new = fixture.start_node()
+    assert isinstance(new, StoreNode)
+    fixture.cli("add-node", new.address, masters[0].address)
+    fixture.settle()
+    for node in (*masters, new):
+        await_whole(node)
+    return new
+
+
 def test_cluster_sync(fixture: MirrorFixture) -> None:
     """after MAP.SYNC at one master, its queries show the commit in the rows of the other one too, or name that one"""
     one, other = two_mirrors(fixture)
@@ -89,9 +105,41 @@ def test_sync_outlasts_master(fixture: MirrorFixture) -> None:
             else:
                 await_sync(first, replica)
                 fixture.fail_over(replica)
-            await_error(successor, [*search(f"@price:[{price} {price}]"), "TIMEOUT", 1000],
-                        f"it may lack commits from before MAP.SYNC (on the master {second.address})")
+            await_undelivered_sync(successor, second, price)
         assert ask(successor, *search(f"@price:[{price} {price}]")) == [ROWS]
+
+
+def test_sync_outlasts_its_record(fixture: MirrorFixture) -> None:
+    """it also holds at a replica that has taken over without the record of that MAP.SYNC"""
+    fixture.create()
+    fixture.flags += DURABLE
+    fixture.mirror_in_cluster()
+    first, second, replica = fixture.mirrors
+    await_whole(first)
+    await_whole(second)
+    deliver_sync(first)
+    await_sync(first, replica)
+    replica.terminate()
+    with signalled(store_programs(second), signal.SIGSTOP):
+        fixture.items.sql("UPDATE items SET price = 7")
+        sync(first)
+        first.kill()
+        replica.restart(replica.kill).close()
+        replica.order("CLUSTER", "FAILOVER", "TAKEOVER")
+        await_undelivered_sync(replica, second, 7)
+    assert ask(replica, *search("@price:[7 7]")) == [ROWS]
+
+
+def test_sync_without_slots(fixture: MirrorFixture) -> None:
+    """it also holds after a restart of a master without slots"""
+    one, other = two_mirrors(fixture)
+    empty = add_master(fixture, one, other)
+    with signalled(store_programs(other), signal.SIGSTOP):
+        fixture.items.sql("UPDATE items SET price = 7")
+        sync(empty)
+        empty.restart(empty.terminate).close()
+        await_undelivered_sync(empty, other, 7)
+    assert ask(empty, *search("@price:[7 7]")) == [ROWS]
 
 
 def await_mismatch(mirror: StoreNode, cache: StoreNode) -> None:

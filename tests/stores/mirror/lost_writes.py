@@ -1,5 +1,6 @@
 """A successor that may have lost acknowledged writes may also have lost what MAP.SYNC has promised."""
 import pathlib
+import shutil
 
 from tests.harness import until
 from tests.harness.fixtures.follow import SYNC
@@ -7,8 +8,9 @@ from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import StoreNode, follow as replica_of
 from tests.harness.preload import set_passed_seconds
 from tests.harness.requests import script
+from tests.harness.resp import is_error
 
-from .ages import KEEPS_AGE, STEADY_SEARCH, await_logged_age, steady_prices
+from .ages import KEEPS_AGE, STEADY_SEARCH, await_logged_age, kill_master, mirror_in_group, steady_prices
 from .fixture import COUNT, NOT_WHOLE, MirrorFixture, answer, answered
 from .rules import await_whole
 
@@ -69,6 +71,35 @@ def test_sync_outlasts_snapshot(fixture: MirrorFixture) -> None:
         node.restart(node.kill).close()
         check_compares_first(fixture, node)
     assert first_price(node) == NEW_PRICE
+
+
+def test_sync_outlasts_backup(fixture: MirrorFixture) -> None:
+    """a start from a BACKUP that is older than a MAP.SYNC gives no older answer"""
+    items = fixture.create()
+    node = fixture.mirror("", *DURABLE)
+    await_whole(node)
+    await_logged_age(node)
+    node.order("BACKUP", "early")
+    sync_new_price(fixture, node)
+    node.terminate()
+    folder = pathlib.Path(node.folder)
+    shutil.rmtree(folder / "log")
+    shutil.copytree(folder / "backups/early", folder / "log")
+    with items.locked():
+        node.restart(node.kill).close()
+        check_compares_first(fixture, node)
+    assert first_price(node) == NEW_PRICE
+
+
+def test_group_that_may_lose_writes(fixture: MirrorFixture) -> None:
+    """with fail-on-indeterminate no, the successor of a killed master compares its rows before it answers"""
+    items = fixture.create()
+    group = mirror_in_group(fixture, "--fail-on-indeterminate", "no")
+    with items.locked():
+        former = kill_master(group)
+        until("another member leads", lambda: group.master() is not former)
+        assert is_error(reply := group.master().ask(*STEADY_SEARCH), NOT_WHOLE), reply
+    steady_prices(answered(lambda: answer(group.master().ask(*STEADY_SEARCH))))
 
 
 def test_age_after_power_failure(fixture: MirrorFixture) -> None:

@@ -1,5 +1,4 @@
 """The database is down, hangs or lags."""
-import pathlib
 import threading
 import time
 
@@ -14,7 +13,7 @@ from tests.harness.relay import Link, Pipe, Relay
 from tests.harness.resp import is_error
 from tests.harness.values import await_sync
 
-from .ages import KEEPS_AGE, STEADY_SEARCH, await_logged_age, steady_prices
+from .ages import KEEPS_AGE, STEADY_SEARCH, await_logged_age, deliver_sync, steady_prices
 from .fixture import COUNT, MIRROR, MirrorFixture
 from .rules import await_whole
 
@@ -92,16 +91,6 @@ def test_failover_without_database(fixture: MirrorFixture) -> None:
     for replica in (near, far):
         replica.order("REPLICAOF", "NO", "ONE")
         check_serves(replica, down_since)
-
-
-def deliver_sync(node: StoreNode) -> None:
-    """Otherwise its successor would need the database, to carry its MAP.SYNC to the other masters."""
-    def is_removal_logged() -> bool:
-        log = b"".join(path.read_bytes() for path in sorted(pathlib.Path(node.folder).glob("log/*.log*")))
-        return log.rfind(b"sync:m:") > log.rfind(b"undelivered")
-
-    steady_prices(node.ask(*STEADY_SEARCH))
-    until("the AOF no longer has an undelivered MAP.SYNC", is_removal_logged)
 
 
 def test_cluster_without_database(fixture: MirrorFixture) -> None:

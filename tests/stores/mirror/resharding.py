@@ -11,7 +11,7 @@ from tests.harness.runner import Counts
 from tests.harness.slots import SLOTS, slot_of
 
 from .ages import STEADY_SEARCH, steady_prices
-from .clusters import aggregation, count_in, search, two_masters, two_mirrors
+from .clusters import add_master, aggregation, count_in, search, two_masters, two_mirrors
 from .column_types import ask, sync
 from .fixture import COUNT, MIRROR, MirrorFixture, by_row, check_equal
 from .rules import await_whole
@@ -179,14 +179,14 @@ def test_restart_in_open_slot(fixture: MirrorFixture) -> None:
     check_write_at_target(slot, f"m:{slot.rows[-1]}")
 
 
-def add_master(fixture: MirrorFixture, *masters: StoreNode) -> StoreNode:
-    new = fixture.start_node()
-    assert isinstance(new, StoreNode)
-    fixture.cli("add-node", new.address, masters[0].address)
+def test_new_master_of_map_that_writes(fixture: MirrorFixture) -> None:
+    """it is whole before it has a slot, and then has the rows of its first slots"""
+    one, other = two_mirrors(fixture, "write through")
+    new = add_master(fixture, one, other)
+    fixture.cli("reshard", one.address, "--cluster-from", one.id, "--cluster-to", new.id, "--cluster-slots", 100)
     fixture.settle()
-    for node in (*masters, new):
-        await_whole(node)
-    return new
+    check_searches(fixture, one, other, new)
+    assert new.ask("DBSIZE") > 0
 
 
 def check_first_slot(fixture: MirrorFixture, kind: str, refresh: str = "") -> None:

@@ -19,7 +19,8 @@ Status link_backup(const LogDirectory& directory, std::span<const FileName> file
                    const NewestFile& newest, const std::string& name, bool is_marked = false);
 
 // With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
-// aside, which may be older than the rows. In a cluster it trusts no record of slots.
+// aside, which may be older than the rows. In a cluster it trusts no record of slots, and a mirror
+// inherits no age.
 bool has_snapshot_mark(const std::string& directory);
 Status add_snapshot_mark(const std::string& directory);
 void remove_snapshot_mark(const std::string& directory);

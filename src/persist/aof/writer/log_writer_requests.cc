@@ -249,7 +249,8 @@ Status LogWriter::link_all(const std::string& name) {
     if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
   }
   const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
-                         server_.cluster.has_bus();
+                         server_.cluster.has_bus() ||
+                         std::ranges::any_of(server_.stores.all(), &Store::mirror);
   const NewestFile newest{last, files_.bytes_of({.number = last}), skipped_before_};
   Status linked = Ok{};
   wait_with(Turn::kLent,
