@@ -62,7 +62,7 @@ bool MirrorLoader::work(int64_t now_ms) {
   return has_filled;
 }
 
-// A master without slots fences nobody, and takes nothing over. It only scans, since it keeps no key.
+// A master without slots fences nobody, and takes nothing over. It keeps no key, so it only scans.
 bool MirrorLoader::may_load(int64_t now_ms) const {
   if (!mirror_.has_stream()) return false;
   if (server_.leads(now_ms))
