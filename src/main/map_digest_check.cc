@@ -1,7 +1,9 @@
 #include "main/map_digest_check.h"
 
 #include <chrono>
+#include <utility>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "executor/publish_record.h"
 #include "executor/stores/former_stores.h"
@@ -51,6 +53,17 @@ bool MapDigestCheck::adopt_stores() {
   return false;
 }
 
+// A new master publishes its digest a moment after its first replica may have connected.
+void MapDigestCheck::warn_of_lasting_difference() {
+  constexpr int64_t kLastingMs = 1000;
+  const int64_t now_ms = monotonic_clock_ms();
+  if (!differs_since_ms_) differs_since_ms_ = now_ms;
+  if (now_ms - *differs_since_ms_ < kLastingMs || std::exchange(has_warned_, true)) return;
+  log::warning("maps",
+               "the maps of this replica differ from those of its master, so a failover would "
+               "change how keys behave: compare MAP.LIST and MAP.GET on both");
+}
+
 void MapDigestCheck::tick() {
   if (!adopt_stores()) return;
   if (server_.pauses.has(PauseReason::kFormerStores))
@@ -62,13 +75,11 @@ void MapDigestCheck::tick() {
   } else if (!replication.is_replica.load()) {
     if (remove_ages_of_other_maps(server_, false))
       publish_record(server_, Maps::kDigestRecord, digest);
-  } else if (!has_warned_ && replication.replication->stats().link == LinkState::kConnected &&
+  } else if (replication.replication->stats().link == LinkState::kConnected &&
              !shares_maps(server_)) {
-    has_warned_ = true;
-    log::warning("maps",
-                 "the maps of this replica differ from those of its master, so a failover would "
-                 "change how keys behave: compare MAP.LIST and MAP.GET on both");
+    return warn_of_lasting_difference();
   }
+  differs_since_ms_.reset();
 }
 
 }  // namespace cobnut

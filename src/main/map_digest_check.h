@@ -3,7 +3,9 @@
 // thread.
 #pragma once
 
+#include <cstdint>
 #include <future>
+#include <optional>
 
 #include "server_state/server.h"
 
@@ -16,9 +18,11 @@ class MapDigestCheck {
 
  private:
   bool adopt_stores();
+  void warn_of_lasting_difference();
 
   Server& server_;
   std::future<void> adoption_;  // It waits for the shards.
+  std::optional<int64_t> differs_since_ms_;
   bool has_warned_ = false;
 };
 
