@@ -244,6 +244,11 @@ void Mirror::promise(int64_t as_of_ms) {
   age_.promise(as_of_ms);
 }
 
+void Mirror::order_pass(int64_t after_ms) {
+  const MutexLock lock(mutex_);
+  ordered_ms_.store(std::max(ordered_ms(), after_ms));
+}
+
 void Mirror::inherit(uint64_t role_epoch, int64_t as_of_ms) {
   const MutexLock lock(mutex_);
   if (!may_inherit(role_epoch)) return;

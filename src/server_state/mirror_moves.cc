@@ -38,6 +38,8 @@ void Mirror::change_slot(uint32_t slot, SlotState next) {
   } else if (before == SlotState::kImporting) {
     // The import is cancelled. The loader drops a marked key whose slot is not held.
     for (const std::string& name : keys_in_memory(slot)) queue_key(Key(name), Knowledge::kUnknown);
+  } else if (is_owned(before) && next == SlotState::kElsewhere) {
+    slots.note_move();  // No successor inherits an age that was logged for other slots.
   }
 }
 

@@ -15,19 +15,36 @@ namespace {
 
 // Only a span of time means the same on two machines. The margin covers rounding, and clocks whose
 // rates differ.
-bool has_commits_of(const Server& server, const Mirror& mirror, int64_t ago_ms) {
+int64_t local_time_of(int64_t ago_ms) {
   const int64_t margin_ms = 2 + ago_ms / 1000;
-  const std::optional<int64_t> as_of_ms = mirror.as_of_ms(server.replication.role_epoch.load());
-  return as_of_ms && monotonic_clock_ms() - *as_of_ms <= ago_ms - margin_ms;
+  return monotonic_clock_ms() - ago_ms + margin_ms;
+}
+
+bool has_commits_until(const Server& server, const Mirror& mirror, int64_t time_ms) {
+  return mirror.as_of_ms(server.replication.role_epoch.load()) >= time_ms;
+}
+
+// A pass that is under way may suffice, whereas Store::sync() would wait for the next one. The
+// order outlasts this query, so a later query finds the pass done.
+bool await_pass(SearchTask& task, Store& store, int64_t began_ms, int64_t until_ms) {
+  store.mirror->order_pass(began_ms);
+  while (true) {
+    const SignalPointer change = store.next_change();
+    if (has_commits_until(task.server, *store.mirror, began_ms)) return true;
+    if (monotonic_clock_ms() >= until_ms || !task.await(WaitKind::kStore, *change, until_ms))
+      return false;
+  }
 }
 
 // It gives up well before the task's timeout, whose error would not tell the cause.
-void await_sync(SearchTask& task, Store& store) {
+void await_sync(SearchTask& task, Store& store, int64_t began_ms) {
   constexpr int64_t kSyncMostMs = 2000;
   const int64_t now_ms = monotonic_clock_ms();
   const int64_t until_ms = now_ms + std::min(kSyncMostMs, (task.deadline_ms() - now_ms) / 2);
-  const SignalPointer synced = store.sync();
-  if (task.await(WaitKind::kStore, *synced, until_ms)) return;
+  const bool has_caught_up = store.mirror->needs_passes()
+                                 ? await_pass(task, store, began_ms, until_ms)
+                                 : task.await(WaitKind::kStore, *store.sync(), until_ms);
+  if (has_caught_up) return;
   const std::string cause = store.mirror->stats().cause;
   task.fail("STORE map '" + printable(store.name) +
             "' is not whole: it may lack commits from before MAP.SYNC" +
@@ -66,7 +83,6 @@ void CarriedSyncs::note_delivered() const {
   for (const auto& [store, began_us] : syncs_) store->mirror->note_sync_delivered(began_us);
 }
 
-// A pass may take longer than a query can wait. So a mirror that needs one is left as it is.
 void follow_syncs(SearchTask& task, const NodeRequest& query) {
   const Server& server = task.server;
   if (server.replication.is_replica.load()) return;
@@ -75,8 +91,9 @@ void follow_syncs(SearchTask& task, const NodeRequest& query) {
     if (!ago_ms || *ago_ms < 0) task.fail(kMalformedMessage);
     if (!task.step()) return;
     const StorePointer store = server.stores.find(name);
-    if (store == nullptr || store->mirror == nullptr || store->mirror->needs_passes()) continue;
-    if (!has_commits_of(server, *store->mirror, ago_ms.value_or(0))) await_sync(task, *store);
+    if (store == nullptr || store->mirror == nullptr) continue;
+    const int64_t began_ms = local_time_of(ago_ms.value_or(0));
+    if (!has_commits_until(server, *store->mirror, began_ms)) await_sync(task, *store, began_ms);
   }
 }
 

@@ -106,9 +106,11 @@ bool LoggedAge::has_acknowledged_changes(const AgeRecord& record, uint64_t role_
     return succession == Succession::kAll ||
            (succession == Succession::kBacked && server_.backups.fails_on_indeterminate.load());
   }
+  if (!stores.has_read_log || !context_.tenure.was_current()) return false;
+  if (stores.has_all_changes) return true;
+  // A copy of a running server's directory looks like that of a crashed one.
   const bool is_same_boot = record.machine.ms_before(MachineTime::now()).has_value();
-  return stores.has_read_log && context_.tenure.was_current() &&
-         (stores.has_all_changes || is_same_boot || server_.aof.gates_replies.load());
+  return !context_.tenure.has_moved() && (is_same_boot || server_.aof.gates_replies.load());
 }
 
 // Returns false if the database has not answered yet. Each doubt makes the rows older.

@@ -4,6 +4,7 @@ import signal
 from typing import Any
 
 from tests.harness import until
+from tests.harness.fixtures.databases import Table
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import MAP, StoreNode, map_of
 from tests.harness.resp import is_error
@@ -84,6 +85,46 @@ def test_cluster_sync(fixture: MirrorFixture) -> None:
             await_error(one, [*query("@price:[7 7]"), "TIMEOUT", 1000],
                         f"it may lack commits from before MAP.SYNC (on the master {other.address})")
     assert ask(one, *search("@price:[7 7]")) == [ROWS]
+
+
+def check_sync_by_passes(fixture: MirrorFixture, database: Table, source: str) -> None:
+    """No pass is due by itself, and no stream reports a commit."""
+    one, other = two_masters(fixture, source, f"{MIRROR} max-stale 1h")
+    create_index(one, "price NUMERIC", "items")
+    empty = add_master(fixture, one, other)
+    for price, (node, query) in enumerate(itertools.product((one, empty), (search, aggregation)), 1000):
+        database.sql(f"UPDATE prices SET price = {price}")
+        sync(node)
+        assert count_in(ask(node, *query(f"@price:[{price} {price}]"))) == EVENT_ROWS
+    with signalled(store_programs(other), signal.SIGSTOP):
+        database.sql("UPDATE prices SET price = 7")
+        assert ask(one, *COUNT.split()) == [EVENT_ROWS], "an earlier MAP.SYNC must hold up no query"
+        sync(one)
+        await_undelivered_sync(one, other, 7)
+    assert ask(one, *search("@price:[7 7]")) == [EVENT_ROWS]
+
+
+def prices_in(fixture: MirrorFixture, kind: str) -> Table:
+    database = fixture.database(kind)
+    rows = ", ".join(f"({row}, 1)" for row in range(EVENT_ROWS))
+    database.sql(f"CREATE TABLE prices (id int PRIMARY KEY, price int); INSERT INTO prices VALUES {rows}")
+    return database
+
+
+def test_cluster_sync_of_compared_view(fixture: MirrorFixture) -> None:
+    """the same holds for a view that only a pass keeps right, also at a master without slots"""
+    database = prices_in(fixture, "postgres")
+    database.sql("""CREATE TABLE t AS SELECT id FROM prices; ALTER TABLE t ADD PRIMARY KEY (id);
+                    CREATE FUNCTION price_of(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT price FROM prices WHERE id = $1';
+                    CREATE VIEW offers AS SELECT id, price_of(id) AS price FROM t;
+                    CREATE PUBLICATION cobnut FOR TABLE t""")
+    check_sync_by_passes(fixture, database, f"{database.source} table offers columns id,* follow-tables t.id")
+
+
+def test_cluster_sync_of_mariadb(fixture: MirrorFixture) -> None:
+    """the same holds for a table of MariaDB"""
+    database = prices_in(fixture, "mysql")
+    check_sync_by_passes(fixture, database, f"{database.source} table prices")
 
 
 def test_sync_outlasts_master(fixture: MirrorFixture) -> None:

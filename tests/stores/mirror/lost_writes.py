@@ -91,6 +91,22 @@ def test_sync_outlasts_backup(fixture: MirrorFixture) -> None:
     assert first_price(node) == NEW_PRICE
 
 
+def test_sync_outlasts_copied_directory(fixture: MirrorFixture) -> None:
+    """the same holds for a copy of a running server's directory, which has no mark"""
+    items = fixture.create()
+    node = fixture.mirror("", *DURABLE)
+    await_whole(node)
+    await_logged_age(node)
+    original = pathlib.Path(node.folder)
+    until("the server has noted its directory", (original / "stores.conf").exists)
+    node.folder = shutil.copytree(original, f"{original}.copy")
+    sync_new_price(fixture, node)
+    with items.locked():
+        node.restart(node.kill).close()
+        check_compares_first(fixture, node)
+    assert first_price(node) == NEW_PRICE
+
+
 def test_group_that_may_lose_writes(fixture: MirrorFixture) -> None:
     """with fail-on-indeterminate no, the successor of a killed master compares its rows before it answers"""
     items = fixture.create()

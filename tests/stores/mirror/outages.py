@@ -1,4 +1,6 @@
 """The database is down, hangs or lags."""
+import itertools
+import pathlib
 import threading
 import time
 
@@ -14,6 +16,7 @@ from tests.harness.resp import is_error
 from tests.harness.values import await_sync
 
 from .ages import KEEPS_AGE, STEADY_SEARCH, await_logged_age, deliver_sync, steady_prices
+from .clusters import two_mirrors
 from .fixture import COUNT, MIRROR, MirrorFixture
 from .rules import await_whole
 
@@ -111,6 +114,27 @@ def test_cluster_without_database(fixture: MirrorFixture) -> None:
     second.restart(second.kill).close()
     fixture.settle()
     check_serves(second, down_since)
+
+
+def test_age_after_lost_slot(fixture: MirrorFixture) -> None:
+    """a master logs its age anew as soon as a slot has left, and so serves after a restart while the database is down"""
+    def logged_ages() -> int:
+        return sum(path.read_bytes().count(b"mirror:m:") for path in pathlib.Path(source.folder).glob("log/*.log*"))
+
+    fixture.flags += DURABLE
+    source, target = two_mirrors(fixture, "max-stale 1h")
+    await_logged_age(source)
+    before = logged_ages()
+    slot = next(slot for slot in itertools.count() if source.ask("CLUSTER", "COUNTKEYSINSLOT", slot) == 0)
+    target.order("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
+    source.order("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id)
+    for node in (target, source):
+        node.order("CLUSTER", "SETSLOT", slot, "NODE", target.id)
+    until("the AOF has the removal of the age, and a new one", lambda: logged_ages() >= before + 2)
+    down_since = stop_database(fixture)
+    source.restart(source.kill).close()
+    fixture.settle()
+    check_serves(source, down_since)
 
 
 @long
