@@ -16,7 +16,7 @@ from .setting import MIB, Replay, Setting, cache, limit_flags
 from .trace import VALUE_BYTES, Trace
 
 TRACE, REQUESTS, SECONDS = "scarab-recs", 500_000, 240
-LIMITS_MIB, COLUMNS_MIB = (8, 16, 32, 64), (30, 45, 60)
+LIMITS_MIB, COLUMNS_MIB = (6, 16, 32, 64), (30, 45, 60)
 GROWTHS_MIB = (12, 25, 50)  # over the RSS of the empty server
 NOTE = "MB of RSS, on a logarithmic scale. Down and left is better."
 
