@@ -115,7 +115,8 @@ def test_cluster_sync_of_compared_view(fixture: MirrorFixture) -> None:
     """the same holds for a view that only a pass keeps right, also at a master without slots"""
     database = prices_in(fixture, "postgres")
     database.sql("""CREATE TABLE t AS SELECT id FROM prices; ALTER TABLE t ADD PRIMARY KEY (id);
-                    CREATE FUNCTION price_of(int) RETURNS int STABLE LANGUAGE sql AS 'SELECT price FROM prices WHERE id = $1';
+                    CREATE FUNCTION price_of(int) RETURNS int STABLE LANGUAGE sql
+                        AS 'SELECT price FROM prices WHERE id = $1';
                     CREATE VIEW offers AS SELECT id, price_of(id) AS price FROM t;
                     CREATE PUBLICATION cobnut FOR TABLE t""")
     check_sync_by_passes(fixture, database, f"{database.source} table offers columns id,* follow-tables t.id")

@@ -117,7 +117,7 @@ def test_cluster_without_database(fixture: MirrorFixture) -> None:
 
 
 def test_age_after_lost_slot(fixture: MirrorFixture) -> None:
-    """a master logs its age anew as soon as a slot has left, and so serves after a restart while the database is down"""
+    """a master logs its age anew once a slot has left, so it serves after a restart while the database is down"""
     def logged_ages() -> int:
         return sum(path.read_bytes().count(b"mirror:m:") for path in pathlib.Path(source.folder).glob("log/*.log*"))
 
