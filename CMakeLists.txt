@@ -1,7 +1,7 @@
 # Cobnut's two programs and their tests. tools/README.md describes the builds.
 # A folder of src/ is compiled from whatever .cc files it holds: X_test.cc goes to the folder's test program,
 # X_fuzz.cc is a fuzz target of its own, and all else is the product.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 if(DEV AND NOT DEFINED ENV{CXX})  # clang compiles single files much faster than g++
   find_program(CMAKE_CXX_COMPILER NAMES clang++-22 c++)
 endif()

@@ -241,7 +241,7 @@ asan-integration tsan-integration: %-integration:
 
 fuzz:           ## every X_fuzz.cc with libFuzzer, FUZZ_SECONDS (60) each, in build-fuzz/
 	@tools/setup run check fuzz
-	@$(CMAKE) -B build-fuzz -DCMAKE_CXX_COMPILER=clang++-14 -DCOBNUT_LIBFUZZER=ON -DUNITY=no \
+	@$(CMAKE) -B build-fuzz -DCMAKE_CXX_COMPILER=clang++-22 -DCOBNUT_LIBFUZZER=ON -DUNITY=no \
 	  -DSANITIZE=address,undefined -DCMAKE_CXX_FLAGS=-fsanitize=fuzzer-no-link
 	@tools/fuzz build-fuzz $(FUZZ_SECONDS) $(JOBS)
 

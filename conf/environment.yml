@@ -7,12 +7,12 @@ channels:
 dependencies:
   # The build
   - binutils
-  - cmake >=3.22
-  - gxx >=12
+  - cmake >=4.4
+  - gxx >=16
   - make
   - ninja
   - pkg-config
-  - python >=3.11
+  - python >=3.15
   # The server
   - jemalloc
   - libboost-devel

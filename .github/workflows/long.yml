@@ -30,4 +30,9 @@ jobs:
           persist-credentials: false
       - name: Let root use the runner's clone
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Get the compiler, CMake and Python
+        run: tools/toolchain /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - run: make ${{ matrix.target }}

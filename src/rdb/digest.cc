@@ -1,5 +1,7 @@
 #include "rdb/digest.h"
 
+#include <bit>
+
 #include "base/text.h"
 #include "rdb/codec.h"
 
@@ -7,7 +9,7 @@ namespace cobnut::rdb {
 namespace {
 
 std::string big_endian(uint32_t number) {
-  const uint32_t swapped = __builtin_bswap32(number);
+  const uint32_t swapped = std::byteswap(number);
   return {reinterpret_cast<const char*>(&swapped), sizeof(swapped)};
 }
 

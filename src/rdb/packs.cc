@@ -1,5 +1,7 @@
 #include "rdb/packs.h"
 
+#include <bit>
+
 #include "rdb/reader.h"
 
 namespace cobnut::rdb {
@@ -33,7 +35,7 @@ listpack::Value ziplist_value(Reader& in) {
       return ziplist_text(in, static_cast<size_t>(encoding & 63) << 8 | in.byte());
     case 2:
       if (encoding != 0x80) break;
-      return ziplist_text(in, __builtin_bswap32(in.fixed<uint32_t>()));
+      return ziplist_text(in, std::byteswap(in.fixed<uint32_t>()));
     default:
       break;
   }

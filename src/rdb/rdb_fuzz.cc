@@ -1,5 +1,6 @@
 // Untrusted values either are refused or become values like all others: what is loaded can be
 // stored and dumped, and its dump gives the same again.
+#include <bit>
 #include <cstring>
 #include <random>
 #include <string>
@@ -97,8 +98,7 @@ void check_file(Shard& shard, const std::string& part) {
 }
 
 std::string length(size_t value) {
-  return static_cast<char>(kLength32) +
-         little_endian(__builtin_bswap32(static_cast<uint32_t>(value)));
+  return static_cast<char>(kLength32) + little_endian(std::byteswap(static_cast<uint32_t>(value)));
 }
 
 // A whole value whose elements are pieces of the input.

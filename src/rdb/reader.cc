@@ -2,6 +2,7 @@
 
 #include <lzf.h>
 
+#include <bit>
 #include <cmath>
 #include <limits>
 
@@ -46,9 +47,9 @@ bool Reader::length_from(uint8_t first, uint64_t* length) {
   } else if ((first & 0xc0) == kLength14) {
     *length = static_cast<uint64_t>(first & 63) << 8 | byte();
   } else if (first == kLength32) {
-    *length = __builtin_bswap32(fixed<uint32_t>());
+    *length = std::byteswap(fixed<uint32_t>());
   } else if (first == kLength64) {
-    *length = __builtin_bswap64(fixed<uint64_t>());
+    *length = std::byteswap(fixed<uint64_t>());
   } else if ((first & 0xc0) == kSpecial) {
     return false;
   } else {

@@ -5,6 +5,7 @@
 #include "rdb/stream_codec.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <string>
 #include <vector>
@@ -24,7 +25,7 @@ constexpr size_t kIdBytesMin = 2;   // as two lengths
 StreamId id_of(Bytes raw) {
   uint64_t parts[2] = {};
   if (raw.size() == kRawIdBytes) memcpy(parts, raw.data(), kRawIdBytes);
-  return {__builtin_bswap64(parts[0]), __builtin_bswap64(parts[1])};
+  return {std::byteswap(parts[0]), std::byteswap(parts[1])};
 }
 
 // -- save
@@ -35,8 +36,8 @@ void save_id(Writer& out, StreamId id) {
 }
 
 void save_raw_id(Writer& out, StreamId id) {
-  out.fixed(__builtin_bswap64(id.ms));
-  out.fixed(__builtin_bswap64(id.seq));
+  out.fixed(std::byteswap(id.ms));
+  out.fixed(std::byteswap(id.seq));
 }
 
 void fill_entries(Writer& out, const Gap& gap) {

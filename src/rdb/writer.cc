@@ -2,6 +2,7 @@
 
 #include <lzf.h>
 
+#include <bit>
 #include <cstring>
 #include <memory>
 
@@ -28,10 +29,10 @@ void Writer::length(uint64_t length) {
     fixed(static_cast<uint8_t>(length));
   } else if (length <= UINT32_MAX) {
     fixed(kLength32);
-    fixed(__builtin_bswap32(static_cast<uint32_t>(length)));
+    fixed(std::byteswap(static_cast<uint32_t>(length)));
   } else {
     fixed(kLength64);
-    fixed(__builtin_bswap64(length));
+    fixed(std::byteswap(length));
   }
 }
 
@@ -42,7 +43,7 @@ size_t Writer::open_length() {
 }
 
 void Writer::close_length(size_t at, uint32_t length) {
-  const uint32_t big_endian = __builtin_bswap32(length);
+  const uint32_t big_endian = std::byteswap(length);
   memcpy(out_.data() + at, &big_endian, sizeof big_endian);
 }
 

@@ -54,7 +54,7 @@ class Output {
   // segment. nullptr: the output is cut. REQUIRES: open, n > 0.
   char* reserve(size_t n) {
     if (__builtin_expect(static_cast<size_t>(end_ - cursor_) < n, 0)) return refill(n);
-    if (cursor_ == nullptr) __builtin_unreachable();  // removes the caller's check from this path
+    if (cursor_ == nullptr) std::unreachable();  // removes the caller's check from this path
     return cursor_;
   }
   void commit(const char* to) { cursor_ = const_cast<char*>(to); }

@@ -50,7 +50,7 @@ int arshift(lua_State* lua) {
 }
 int rol(lua_State* lua) { return push_bits(lua, std::rotl(bits_at(lua, 1), places(lua))); }
 int ror(lua_State* lua) { return push_bits(lua, std::rotr(bits_at(lua, 1), places(lua))); }
-int bswap(lua_State* lua) { return push_bits(lua, __builtin_bswap32(bits_at(lua, 1))); }
+int bswap(lua_State* lua) { return push_bits(lua, std::byteswap(bits_at(lua, 1))); }
 
 // tohex(number, digits): capitals if `digits` is negative.
 int tohex(lua_State* lua) {

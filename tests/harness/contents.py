@@ -6,7 +6,6 @@ import time
 from dataclasses import dataclass
 
 from .client import Client
-from .zips import zip_strict
 
 DATABASES = 16
 # {type: how its elements are read, the command for the deadlines of its members, the word before their number}
@@ -100,7 +99,7 @@ class Reader:
         times = self.client.call(command, key, word, len(members), *members)
         if not isinstance(times, list) or len(times) != len(members):
             times = [GONE] * len(members)
-        return {member: 0 if time == GONE else time for member, time in zip_strict(members, times)}
+        return {member: 0 if time == GONE else time for member, time in zip(members, times, strict=True)}
 
 
 def meaning(kind: bytes, reply: object) -> object:
@@ -110,7 +109,7 @@ def meaning(kind: bytes, reply: object) -> object:
         return reply
     if kind == b"set":
         return dict.fromkeys(reply, True)
-    pairs = dict(zip_strict(reply[::2], reply[1::2]))
+    pairs = dict(zip(reply[::2], reply[1::2], strict=True))
     return pairs if kind == b"hash" else {member: float(score) for member, score in pairs.items()}
 
 
@@ -119,7 +118,7 @@ def parts_of_stream(reply: object, left_out: set[bytes]) -> object:
     if not isinstance(reply, list):
         return reply
     if reply and len(reply) % 2 == 0 and all(isinstance(name, bytes) for name in reply[::2]):
-        pairs = dict(zip_strict(reply[::2], reply[1::2]))
+        pairs = dict(zip(reply[::2], reply[1::2], strict=True))
         if b"consumers" in pairs and NOT_SENT <= left_out:
             pairs[b"consumers"] = [consumer for consumer in pairs[b"consumers"] if consumer[-1]]
         return Facts({name: value if name == b"entries" else parts_of_stream(value, left_out)
@@ -184,7 +183,7 @@ def differing_parts(one: object, other: object) -> str:
         parts = {name: (one.get(name), other.get(name)) for name in names}
         return "; ".join([f"{name!r}: {differing_parts(*both)}" for name, both in parts.items() if not same(*both)][:5])
     if isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
-        at = next(at for at, parts in enumerate(zip_strict(one, other)) if not same(*parts))
+        at = next(at for at, parts in enumerate(zip(one, other, strict=True)) if not same(*parts))
         return f"at {at}: {differing_parts(one[at], other[at])}"
     return f"{shown(one)} and {shown(other)}"
 

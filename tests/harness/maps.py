@@ -7,7 +7,6 @@ from collections.abc import Iterable, Mapping
 from . import programs, resp
 from .server import Server
 from .waiting import until
-from .zips import zip_strict
 
 TTL_SECONDS = 100_000  # no run lasts so long
 CACHE_KEYS = 20
@@ -73,7 +72,7 @@ def fill(chance: random.Random) -> list[str]:
 def stats(server: Server, prefix: str) -> dict[str, int]:
     reply = server.ask("MAP.STATS", f"{prefix}*")
     assert isinstance(reply, list), f"MAP.STATS {prefix}* at {server.name}: {reply!r}"
-    return {name.decode(): number for name, number in zip_strict(reply[::2], reply[1::2])}
+    return {name.decode(): number for name, number in zip(reply[::2], reply[1::2], strict=True)}
 
 
 def count_keys(server: Server, prefix: str) -> int:

@@ -1,4 +1,5 @@
 """RESP2 and RESP3: encodes requests, and parses replies into values that keep their RESP type."""
+import io
 from collections.abc import Sequence
 from typing import IO, Any
 
@@ -56,7 +57,7 @@ def encode(words: Sequence[object]) -> bytes:
     return b"".join(parts)
 
 
-def read(file: IO[bytes]) -> Any:
+def read(file: IO[bytes] | io.BufferedIOBase) -> Any:
     """The next reply. Raises ConnectionError if the stream ends first."""
     line = file.readline()
     if not line.endswith(b"\r\n"):
@@ -89,7 +90,7 @@ def read(file: IO[bytes]) -> Any:
     raise ValueError(f"not RESP: {line!r}")
 
 
-def read_bulk(file: IO[bytes], size: int) -> bytes:
+def read_bulk(file: IO[bytes] | io.BufferedIOBase, size: int) -> bytes:
     data = file.read(size + 2)
     if len(data) != size + 2:
         raise ConnectionError("closed in a bulk string")

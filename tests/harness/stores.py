@@ -28,7 +28,6 @@ from .postgres import Postgres
 from .router import Router, Unsent
 from .server import Server
 from .waiting import WAIT_SECONDS, until
-from .zips import zip_strict
 
 NONE, THROUGH, BEHIND = MODES = ("none", "through", "behind")  # each names a map and its table
 KEYS, WRITERS = 24, 2  # of each map
@@ -117,7 +116,7 @@ def kill_programs(servers: Sequence[Server]) -> None:
 def facts(server: Server, name: str) -> dict[str, Any]:
     reply = server.ask("MAP.STORE", name)
     assert isinstance(reply, list), f"MAP.STORE {name} at {server.name}: {reply!r}"
-    found = {field.decode(): value for field, value in zip_strict(reply[::2], reply[1::2])}
+    found = {field.decode(): value for field, value in zip(reply[::2], reply[1::2], strict=True)}
     assert not found["set-aside"], f"{server.name} has set keys aside: {found}"
     return found
 

@@ -8,7 +8,6 @@ from typing import Any, NamedTuple
 from tests.harness import Client, resp
 from tests.harness.needs import library
 from tests.harness.requests import Request, run
-from tests.harness.zips import zip_strict
 
 Document = dict[str, Any]  # may have `tag`: a list, `n`: a number, `text`: words, `v`: a list of numbers
 
@@ -173,7 +172,7 @@ def judge(queries: list[Query], replies: list[Any], *holders: Client) -> None:
     """Tests every key of the holders against each query."""
     documents = {index: [pair for holder in holders for pair in documents_in(holder, index).items()]
                  for index in {query.index for query in queries}}
-    for query, reply in zip_strict(queries, replies):
+    for query, reply in zip(queries, replies, strict=True):
         try:
             assert not resp.is_error(reply), reply
             query.compare(reply, {key: each for key, each in documents[query.index] if query.condition.holds(each)})

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import unittest
 from collections.abc import Callable, Sequence
+from compression import zstd
 from pathlib import Path
 
 from tests.harness import ROOT
@@ -23,8 +24,7 @@ from .rows.eviction import peer_rows, rows, trace_file
 from .rows.eviction.setting import Replay, Setting, cache
 from .rows.eviction.trace import VALUE_BYTES, Trace
 
-PACKERS: list[Callable[[bytes], bytes]] = [
-    gzip.compress, lzma.compress, bz2.compress, lambda content: subprocess.check_output(["zstd"], input=content)]
+PACKERS: list[Callable[[bytes], bytes]] = [gzip.compress, lzma.compress, bz2.compress, zstd.compress]
 
 
 class WithFile(unittest.TestCase):

@@ -1,6 +1,12 @@
 # The flags of the compiler and the linker, for each kind of build.
 
-set(CMAKE_CXX_STANDARD 20)
+# Debian 12 has no newer cross compiler for arm64 than g++ 12.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "Cobnut needs g++ 16, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "docs/start/build.md says how to get it. Run `make clean` afterwards.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)

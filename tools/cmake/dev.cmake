@@ -36,7 +36,7 @@ endforeach()
 function(cobnut_part name kind)
   add_library(${name} ${kind} EXCLUDE_FROM_ALL)
   list(JOIN PRECOMPILED "," headers)
-  execute_process(COMMAND ${PYTHON} ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/largest_header.py ${headers} ${ARGN}
+  execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/largest_header.py ${headers} ${ARGN}
                   OUTPUT_VARIABLE pairs COMMAND_ERROR_IS_FATAL ANY)
   foreach(header ${PRECOMPILED} "")
     set(sources ${pairs})

@@ -98,6 +98,11 @@ set(beside_gcc PATHS ${gcc_directory} ${gcc_directory}/include NO_DEFAULT_PATH N
 
 find_library(library_backtrace backtrace ${beside_gcc})
 find_path(directory_of_backtrace.h backtrace.h ${beside_gcc})
+if(NOT search_limits)  # This library is in C, so that of the system's own gcc will do.
+  file(GLOB system_gcc_directories /usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/*)
+  find_library(library_backtrace backtrace PATHS ${system_gcc_directories} NO_DEFAULT_PATH)
+  find_path(directory_of_backtrace.h backtrace.h PATHS ${system_gcc_directories} PATH_SUFFIXES include NO_DEFAULT_PATH)
+endif()
 cobnut_find_library(backtrace)
 cobnut_find_header(backtrace.h)
 if(NOT problems)  # the header is copied, because clang cannot compile the others in g++'s directory

@@ -71,6 +71,8 @@ function(cobnut_link_release program)
   target_compile_options(${program} PRIVATE -flto)
   # Each partition has a fixed cost, and g++ would make 128. A fixed number gives every machine the same program.
   target_link_options(${program} PRIVATE --param=lto-partitions=16 ${COLLECT_SELDOM} ${FALSE_ALARMS})
+  # The programs must run on systems whose C++ runtime is older than the compiler. RE2 and simdjson keep the system's.
+  target_link_options(${program} PRIVATE -static-libstdc++ -static-libgcc LINKER:--exclude-libs,libstdc++.a)
   set_target_properties(${program} PROPERTIES CXX_LINKER_LAUNCHER ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/link_with_jobs)
 endfunction()
 

@@ -3,7 +3,7 @@
 # The unity build compiles the files of a target in groups. The compiler then parses their headers and instantiates
 # their templates once for each group. That shortens a build from nothing, and lengthens one after a small change.
 
-find_program(PYTHON python3 REQUIRED)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 
 # cobnut_files(VARIABLE PATTERN folders...): the files below these folders of src/, in the order of the folders.
 function(cobnut_files variable pattern)
@@ -43,7 +43,7 @@ function(cobnut_make_groups)
   file(GLOB_RECURSE grouped_by src/*.cc src/*.h tests/*.cc tests/*.h)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${grouped_by} tools/lint/groups.py)
   get_property(targets GLOBAL PROPERTY UNGROUPED)
-  execute_process(COMMAND ${PYTHON} ${CMAKE_SOURCE_DIR}/tools/lint/groups.py ${CMAKE_BINARY_DIR}/Unity ${targets}
+  execute_process(COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/lint/groups.py ${CMAKE_BINARY_DIR}/Unity ${targets}
                   OUTPUT_VARIABLE units COMMAND_ERROR_IS_FATAL ANY)
   foreach(unit ${units})
     get_filename_component(target ${unit} NAME_WE)
@@ -57,7 +57,7 @@ set(STANDARD_HEADERS <algorithm> <array> <atomic> <bit> <chrono> <cstdint> <cstr
     <mutex> <optional> <set> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>)
 
 # cobnut_precompile(NAME headers...): the target _NAME_headers, which has nothing else to build, so nobody waits for more.
-# The underscore is for CMake 3.25, which wants the owner of precompiled headers to come before its users by name.
+# The underscore is there because CMake may want the owner of precompiled headers to come before its users by name.
 function(cobnut_precompile name)
   file(CONFIGURE OUTPUT empty.cc CONTENT "")
   add_library(_${name}_headers OBJECT ${CMAKE_BINARY_DIR}/empty.cc)

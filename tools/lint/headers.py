@@ -17,7 +17,7 @@ import files
 
 STAMPS = os.path.join(files.CACHE, "headers")
 COMPILER = "clang++-22"
-FLAGS = ("-std=c++20 -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missing-field-initializers "
+FLAGS = ("-std=c++23 -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missing-field-initializers "
          "-Wno-deprecated-declarations "  # of std::stable_sort() in libstdc++ 12
          "-fno-exceptions -fno-rtti -DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS -Isrc -I. "
          '-DCOBNUT_SOURCES="."').split()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the types of our Python with Debian's mypy: every function has annotations.
+"""Checks the types of our Python with mypy: every function has annotations.
 
 Older files without annotations are left alone: tools/lint/untyped.txt lists them. An entry whose file is gone fails, so
 the list only shrinks.
@@ -8,11 +8,24 @@ import collections
 import os
 import subprocess
 import sys
+import sysconfig
+import venv
 
 import files
 
 UNTYPED = "tools/lint/untyped.txt"
 PACKAGES = ("tests/", "tools/__init__.py", "tools/bench/")
+MYPY = "mypy==2.5.0"
+
+
+def installed_mypy() -> str:
+    """The first call installs it from PyPI."""
+    folder = os.path.join(files.CACHE, f"{MYPY.replace('==', '-')}-python{sysconfig.get_python_version()}")
+    program = os.path.join(folder, "bin", "mypy")
+    if not os.path.exists(program):
+        venv.create(folder, clear=True, symlinks=True, with_pip=True)
+        subprocess.run([os.path.join(folder, "bin", "pip"), "install", "--quiet", MYPY], check=True)
+    return program
 
 
 def is_python(path: str) -> bool:
@@ -37,8 +50,9 @@ def main() -> int:
     runs = collections.defaultdict(list)
     for path in paths:
         runs["" if path.startswith(PACKAGES) else os.path.dirname(path)].append(path)
+    mypy = installed_mypy()
     for folder, checked in sorted(runs.items()):
-        run = subprocess.run(["mypy", "--disallow-untyped-defs", "--disallow-incomplete-defs",
+        run = subprocess.run([mypy, "--disallow-untyped-defs", "--disallow-incomplete-defs",
                               "--follow-imports=silent", "--disable-error-code=import", "--scripts-are-modules",
                               "--explicit-package-bases", "--no-error-summary", "--cache-dir=.cache/mypy", *checked],
                              cwd=files.ROOT, env={**os.environ, "MYPYPATH": folder}, check=False)

@@ -26,7 +26,7 @@ BANNED_CODE = [
     (r"src/(?!base/).*", r"\brand\s*\(|\bsrand\s*\(|std::random_device", "randomness comes from base/"),
     (r"src/(?!base/|store_program/store\.h).*(?<!_test\.cc)(?<!_fuzz\.cc)",  # users compile store.h without base/
      r"\b(system_clock|steady_clock|clock_gettime|gettimeofday)\b", "time comes from base/clock.h"),
-    (r"src/.*", r"std::source_location|std::views::|std::format\b", "clang 14 (make fuzz) or g++ 12 cannot do it"),
+    (r"src/.*", r"std::(format|print|println|ranges::to)\b", "the cross compiler for arm64 lacks it"),
     (r"src/(?!executor/locks/|commands/server/debug_commands\.cc|.*/testing[/.]).*(?<!_test\.cc)",
      r"\bEffects\s+\w+\s*[;{=]|<Effects>|\bnew Effects\b|\bbegin\([^;{]*\bchange_listeners\b",
      "only executor/locks/ begins Effects: use a ShardGuard (I19)"),

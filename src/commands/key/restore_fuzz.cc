@@ -2,6 +2,7 @@
 // refuses them, or they are values like all others. Whatever command comes next answers; what it
 // leaves can be dumped, and restored to the same. (The idea is of Redis's corrupt-dump-fuzzer.)
 #include <algorithm>
+#include <bit>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -184,8 +185,7 @@ const Lines kMade = lines_of(
     "XGROUP CREATE k g 0; XREADGROUP GROUP g c STREAMS k >; XGROUP CREATECONSUMER k g idle; ");
 
 std::string length(size_t value) {
-  return static_cast<char>(kLength32) +
-         little_endian(__builtin_bswap32(static_cast<uint32_t>(value)));
+  return static_cast<char>(kLength32) + little_endian(std::byteswap(static_cast<uint32_t>(value)));
 }
 std::string of_type(ValueType type, const std::string& body) {
   return static_cast<char>(type) + body;

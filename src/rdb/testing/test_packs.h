@@ -1,6 +1,7 @@
 // Packed collections of other servers made by hand, for tests and the fuzz target.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <initializer_list>
 #include <string>
@@ -19,7 +20,7 @@ std::string little_endian(Number value) {
 
 // A text of the format as it is, neither integer nor compressed.
 inline std::string raw_text(const std::string& text) {
-  const std::string length = little_endian(__builtin_bswap32(static_cast<uint32_t>(text.size())));
+  const std::string length = little_endian(std::byteswap(static_cast<uint32_t>(text.size())));
   return static_cast<char>(kLength32) + length + text;
 }
 
@@ -35,7 +36,7 @@ class Ziplist {
     else if (size < 16384)
       entry({static_cast<char>(0x40 | size >> 8), static_cast<char>(size)}, text);
     else
-      entry('\x80' + little_endian(__builtin_bswap32(size)), text);
+      entry('\x80' + little_endian(std::byteswap(size)), text);
   }
   void add(int64_t value) {
     if (value >= 0 && value <= 12)

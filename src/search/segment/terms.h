@@ -7,6 +7,7 @@
 // Immutable; any thread. Cost: about 9 bytes a term, beside its suffix and its postings.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -111,7 +112,7 @@ class TermsWriter {
 
 // The first 8 bytes of a term as a number. Where two differ, they compare as their terms do.
 inline uint64_t head_of(Bytes term) {
-  if (term.size() >= 8) return __builtin_bswap64(load_as<uint64_t>(term.data()));
+  if (term.size() >= 8) return std::byteswap(load_as<uint64_t>(term.data()));
   uint64_t head = 0;
   for (const char byte : term) head = head << 8 | static_cast<uint8_t>(byte);
   return head << 8 * (8 - term.size());

@@ -1,6 +1,7 @@
 // For tests: an index with a schema in FT.CREATE's words, and documents for it.
 #pragma once
 
+#include <bit>
 #include <functional>
 #include <memory>
 #include <string>
@@ -21,8 +22,8 @@ struct IndexFixture : Index {
             std::make_shared<const Definition>(defined_by("test SCHEMA " + std::string(schema)))) {}
 
   // The id's `check` is the key's number, spread over its 32 bits.
-  static KeyId id(uint32_t key) { return {key * 0x9e3779b97f4a7c15, __builtin_bswap32(key)}; }
-  static uint32_t key(KeyId id) { return __builtin_bswap32(id.check); }
+  static KeyId id(uint32_t key) { return {key * 0x9e3779b97f4a7c15, std::byteswap(key)}; }
+  static uint32_t key(KeyId id) { return std::byteswap(id.check); }
 
   static Document removal(uint32_t key) { return {.id = id(key)}; }
   static Document document(uint32_t key, const FieldValues& values) {

@@ -102,8 +102,8 @@ uint64_t format_for(const std::vector<EncodedEntry>& entries) {
 }
 
 // The bytes of a double are reversed, so a round number makes a short varint.
-uint64_t bits_of(double number) { return __builtin_bswap64(std::bit_cast<uint64_t>(number)); }
-double double_of(uint64_t bits) { return std::bit_cast<double>(__builtin_bswap64(bits)); }
+uint64_t bits_of(double number) { return std::byteswap(std::bit_cast<uint64_t>(number)); }
+double double_of(uint64_t bits) { return std::bit_cast<double>(std::byteswap(bits)); }
 
 class MessageWriter {
  public:

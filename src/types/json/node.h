@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -168,7 +169,7 @@ struct Child {
 
   bool has_shared_name() const { return load_as<uint8_t>(begin) < kShortStringTag; }
   const SharedName& shared_name() const {
-    return shared_names[__builtin_bswap16(load_as<NameNumber>(begin))];
+    return shared_names[std::byteswap(load_as<NameNumber>(begin))];
   }
   Bytes name() const { return has_shared_name() ? shared_name().text() : Node(begin).text(); }
   // Returns the member's name in packed form, or an empty view for an array element.

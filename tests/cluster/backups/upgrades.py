@@ -1,5 +1,6 @@
 """Scenarios in which a cluster of an earlier release is upgraded node by node."""
 import collections
+import itertools
 from unittest import SkipTest
 
 from tests.harness import until
@@ -7,7 +8,6 @@ from tests.harness.backups.grid import Grid, Shape
 from tests.harness.backups.resharding import KeyMigration, begin_migration
 from tests.harness.cluster import Node
 from tests.harness.marks import long
-from tests.harness.zips import pairwise
 
 from .slot_migrations import fail_over
 from .writers import Writers
@@ -47,7 +47,7 @@ def upgrade_under_load(grid: Grid, disk: str) -> str:
             fail_over(next(other for other in first if other is not node), node)
             grid.await_whole()
         for slot in (ATOMIC_SLOT, KEY_BY_KEY_SLOT):
-            for source, target in pairwise(group[0] for group in (first, second, third, first)):
+            for source, target in itertools.pairwise(group[0] for group in (first, second, third, first)):
                 migrate(grid, slot, source, target)
                 migrations[" to ".join("new" if end in upgraded else "old" for end in (source, target))] += 1
         writers.await_writes()

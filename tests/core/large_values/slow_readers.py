@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.harness import Client, resp, until
 from tests.harness.fixtures.tls import Secured, TlsFixture
 from tests.harness.marks import smoke
-from tests.harness.zips import zip_strict
 
 KB, MB = 1 << 10, 1 << 20
 # Received by a copy and overwritten in place; received into a block of the heap; a mapping of its own.
@@ -57,7 +56,7 @@ def readers_of(fixture: TlsFixture, server: Secured, values: dict[str, bytes]) -
 
 def expect_values(readers: list[Client], values: dict[str, bytes]) -> None:
     for reader in readers:
-        wrong = [key for (key, value), got in zip_strict(values.items(), reader.read()) if got != value]
+        wrong = [key for (key, value), got in zip(values.items(), reader.read(), strict=True) if got != value]
         assert not wrong, f"the reader has other bytes for {wrong}"
         assert reader.in_step()
 
@@ -150,7 +149,7 @@ def test_transaction(fixture: TlsFixture) -> None:
         (["GET", "hll"], sparse.replace(b"\x80", b"\0")), (["PFADD", "hll", "element"], 1)]
     for reader in slow_readers(fixture, server, [["MULTI"], *(request for request, _ in steps), ["EXEC"]], 6 * len(a)):
         replies = [reader.read() for _ in range(len(steps) + 2)][-1]
-        wrong = [i for i, ((_, wanted), got) in enumerate(zip_strict(steps, replies)) if got != wanted]
+        wrong = [i for i, ((_, wanted), got) in enumerate(zip(steps, replies, strict=True)) if got != wanted]
         assert not wrong, f"the steps {wrong} have other replies"
     server.stop()
     server.start()

@@ -17,7 +17,6 @@ from tests.harness.resp import is_error
 from tests.harness.runner import named
 from tests.harness.slots import tag_of
 from tests.harness.values import await_sync, digest
-from tests.harness.zips import pairwise
 
 DEBUG = ["--enable-debug-command", "yes", "--save", ""]
 LOGGED = [*DEBUG, "--appendonly", "yes", "--appendfsync", "always"]
@@ -125,7 +124,7 @@ def failed_start(fixture: Fixture) -> None:
     server = start(fixture, [*LOGGED, "--threads", 4])
     client = fixture.connect(server)
     assert client.call_all([("SET", "far", LARGE), ("MOVE", "far", 9), ("SET", NAMES[0], LARGE)])[1] == 1
-    client.ok(*(f"RENAME {name} {other}" for name, other in pairwise(NAMES)))
+    client.ok(*(f"RENAME {name} {other}" for name, other in itertools.pairwise(NAMES)))
     server.terminate()
     server.flags += ["--databases", "4", "--log-corrupt", "skip"]
     server.start()

@@ -243,5 +243,5 @@ def main() -> int:
     options = runner.parse()
     for language in sorted({programs[name].language for name in options.programs}):
         toolchains.install(language, SOURCES)
-    make_fixture = functools.partial(*(Control, options.control) if options.control else (Deployment, options.binary))
+    make_fixture = functools.partial(Control if options.control else Deployment, options.control or options.binary)
     return runner.run([Case(name, scenario, make_fixture, [options]) for name, scenario in runner.chosen().items()])

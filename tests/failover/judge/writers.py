@@ -11,7 +11,6 @@ from collections.abc import Container, Sequence
 from tests.harness import resp, until
 from tests.harness.backups.history import now
 from tests.harness.failover_group import Member
-from tests.harness.zips import pairwise
 
 from ..random_faults.clients import SENTINEL, Caller
 from .machines import Machines
@@ -87,4 +86,4 @@ class Writers:
     def longest_gap(self, began: float, ended: float, lost: Container[int] = ()) -> float:
         """The longest time between these two in which no visitor has made a write that lasts."""
         times = sorted(at for at, number in self.visits if began < at < ended and number not in lost)
-        return max(later - earlier for earlier, later in pairwise([began, *times, ended]))
+        return max(later - earlier for earlier, later in itertools.pairwise([began, *times, ended]))

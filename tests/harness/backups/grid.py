@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import shutil
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
@@ -9,7 +10,6 @@ from typing import Any, NamedTuple
 from tests.harness import programs, until
 from tests.harness.cluster import Cluster, Node
 from tests.harness.slots import SLOTS
-from tests.harness.zips import pairwise
 
 from . import history, network
 
@@ -27,7 +27,7 @@ class Shape(NamedTuple):
 
     def ranges(self) -> list[range]:
         ends = [round(number * SLOTS / self.masters) for number in range(self.masters + 1)]
-        return [range(first, end) for first, end in pairwise(ends)]
+        return [range(first, end) for first, end in itertools.pairwise(ends)]
 
     def __str__(self) -> str:
         copies = "+".join(str(1 + self.followed.count(master)) for master in range(self.masters))

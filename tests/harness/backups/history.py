@@ -15,8 +15,6 @@ import time
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from tests.harness.zips import pairwise
-
 STRIDE = 1_000_000  # more than the INCR of one register
 NEVER = math.inf
 CLOCK_BEGAN = time.time() - time.monotonic()
@@ -109,7 +107,7 @@ def check_gaps(chains: Sequence[Sequence[Request]], unanswered: Sequence[Request
     """Each value that no reply accounts for needs an INCR of its own, which was sent before the value showed."""
     witnesses: list[Request] = []
     for chain in chains:
-        for at, (before, one) in enumerate(pairwise(chain), 1):
+        for at, (before, one) in enumerate(itertools.pairwise(chain), 1):
             if gap := one.value() - before.value() - (one.command == "INCR"):
                 witnesses += [min(chain[at:], key=lambda request: request.answered)] * gap
     times = sorted(one.sent for one in unanswered) + [NEVER] * len(witnesses)

@@ -10,10 +10,9 @@ from __future__ import annotations
 import bisect
 import collections
 import graphlib
+import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
-
-from tests.harness.zips import pairwise
 
 from . import history
 from .history import NEVER, NotLinearizable, Request
@@ -82,7 +81,7 @@ def check_transactions(transactions: Sequence[Transaction], ledgers: Ledgers, re
 def order_of_data(done: Mapping[int, Transaction], ledgers: Ledgers,
                   places: Mapping[str, Mapping[int, int]]) -> Iterator[tuple[int, int]]:
     for items in ledgers.values():
-        yield from pairwise(items)
+        yield from itertools.pairwise(items)
     for one in done.values():
         for step in one.steps:
             if step.command == "LINDEX" and one.answered != NEVER:

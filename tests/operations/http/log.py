@@ -4,7 +4,6 @@ import math
 from tests.harness import until
 from tests.harness.fixtures.http import HttpFixture, parse_metrics
 from tests.harness.marks import smoke
-from tests.harness.zips import zip_strict
 
 FIGURES = ["cobnut_log_living_bytes", "cobnut_log_dead_bytes", "cobnut_log_write_amplification"]
 
@@ -23,7 +22,7 @@ def log_figures(fixture: HttpFixture) -> None:
     assert 100_000 <= living < 120_000 and dead > 0 and 1.2 < amplification < 1.5, figures
 
     def agree(values: list[float]) -> bool:
-        return all(math.isclose(value, figure, rel_tol=0.01) for value, figure in zip_strict(values, figures))
+        return all(math.isclose(value, figure, rel_tol=0.01) for value, figure in zip(values, figures, strict=True))
 
     def last_sample_agrees() -> bool:
         history = server.json("/console/seconds.json")

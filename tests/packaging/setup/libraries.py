@@ -7,7 +7,7 @@ import subprocess
 
 from tests.harness import ROOT, Fixture
 
-PROJECT = """cmake_minimum_required(VERSION 3.22)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(probe CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_FIND_ROOT_PATH ${CMAKE_SOURCE_DIR})
@@ -125,5 +125,5 @@ def test_sources_compile_without_them(_: Fixture) -> None:
     """a build with all libraries never compiles these branches"""
     files = ("search/text/stemmer.cc", "main/stack_trace.cc", "io/child_process.cc",
              "store_program/missing_drivers.cc")
-    subprocess.run("g++ -std=c++20 -fsyntax-only -Wall -Werror -Isrc -x c++ -".split(), cwd=ROOT, text=True, check=True,
+    subprocess.run("g++ -std=c++23 -fsyntax-only -Wall -Werror -Isrc -x c++ -".split(), cwd=ROOT, text=True, check=True,
                    input="".join(f'#include "{name}"\n' for name in files))

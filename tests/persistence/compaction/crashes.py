@@ -1,4 +1,5 @@
 """Starts from what a kill or a power cut leaves at each moment of a compaction."""
+import itertools
 import random
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -6,7 +7,6 @@ from typing import NamedTuple
 from tests.harness.fixtures.log import Files, LogFixture
 from tests.harness.marks import long
 from tests.harness.twins import ROUNDS_MAX, Contents, Twins, assert_holds, contents, differences, ripe_twins, start_from
-from tests.harness.zips import pairwise
 
 from .recorder import Moment, Recorder
 
@@ -102,7 +102,7 @@ def torn_writes(fixture: LogFixture, seed: int) -> str:
     first = max(number for number, moment in enumerate(recording.moments)
                 if moment.call.startswith("sync") and moment.call.endswith(".kept"))
     crashes = []
-    for before, after in pairwise(recording.moments[first:]):
+    for before, after in itertools.pairwise(recording.moments[first:]):
         call, name = before.call.split()
         if call == "pwrite" and name.endswith(".log"):
             crashes += [Crash(f"a cut of {name} at byte {size}", before.written | {name: after.written[name][:size]},

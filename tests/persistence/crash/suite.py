@@ -37,7 +37,6 @@ from tests.harness import WAIT_SECONDS, Case, Client, Fixture, Runner, Server, S
 from tests.harness.compactions import DEBUG, SEEN, Compactor
 from tests.harness.marks import entry, sanitized
 from tests.harness.runner import tests_in
-from tests.harness.zips import zip_strict
 
 from . import acknowledged, with_stores
 
@@ -240,7 +239,7 @@ def values(server: Client, keys: list[str], library: str) -> dict[str, object]:
     times = call_in_parts(server, [["EXPIRETIME", key] for key in keys])
     digests = server.call("DEBUG", "DIGEST-VALUE", *keys)
     assert isinstance(digests, list), digests
-    found = {key: (digest, expires > 0) for key, digest, expires in zip_strict(keys, digests, times)}
+    found = {key: (digest, expires > 0) for key, digest, expires in zip(keys, digests, times, strict=True)}
     return {**found, f"function {library}": server.call("FCALL", library, "0")}
 
 
@@ -398,7 +397,7 @@ class Test:
         for step in done:
             self.deadlines.update(step.deadlines)
         self.deadlines.update((key, None) for step in following if not step.is_whole for key in step.deadlines)
-        for key, deadline in zip_strict(keys, found.call_all([["PEXPIRETIME", key] for key in keys])):
+        for key, deadline in zip(keys, found.call_all([["PEXPIRETIME", key] for key in keys]), strict=True):
             told, self.deadlines[key] = self.deadlines.get(key), deadline
             assert deadline < 0 or told in (None, deadline), f"{key} expires at {deadline} instead of {told}"
             assert deadline <= self.ended_ms + 1000 * maps.TTL_SECONDS, f"the restart has renewed the TTL of {key}"

@@ -15,7 +15,6 @@ from tests.harness.cluster import Cluster, Node
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
 from tests.harness.slots import tag_of
-from tests.harness.zips import zip_strict
 
 from .fixture import PeerFixture, assert_failures, catch_up, do, flags_of, version_of
 
@@ -32,7 +31,7 @@ def write(server: Server, seed: int, deletes: bool = True) -> None:
         return not reads_history and (deletes or not {b"xdel", b"MAXLEN", b"delconsumer"} & set(words))
 
     a = Arguments(random.Random(seed), extended_streams.KEYS)
-    weights, makers = zip_strict(*extended_streams.producer_rows(a), *extended_streams.group_rows(a))
+    weights, makers = zip(*extended_streams.producer_rows(a), *extended_streams.group_rows(a), strict=True)
     requests = [make() for make in a.rng.choices(makers, weights, k=200)]
     with server.connect() as client:
         client.call_all([[TAG.encode() + word if word in extended_streams.KEYS else word for word in words]
@@ -51,7 +50,7 @@ def facts(server: Server) -> list[Any]:
 
 
 def assert_fallback(replica: Server, master: Server) -> None:
-    for got, whole in zip_strict(facts(replica), facts(master)):
+    for got, whole in zip(facts(replica), facts(master), strict=True):
         assert got[b"entries"] == whole[b"entries"] and not got.get(b"iids-tracked")
         assert got[b"groups"][0][b"pending"] == whole[b"groups"][0][b"pending"]
 

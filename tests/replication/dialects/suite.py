@@ -13,7 +13,6 @@ from tests.differ import generators
 from tests.harness import Client, Runner, Server, Suite, programs, resp, until
 from tests.harness.loads import master_load
 from tests.harness.runner import named
-from tests.harness.zips import zip_strict
 
 from . import conditions, notifications, streams
 from .fixture import PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
@@ -48,7 +47,7 @@ SCRIPTS = ["for i = 1, 5 do redis.call('rpush', KEYS[1], math.random(1000000)) e
 def options_of(client: Client, command: str) -> set[str]:
     """The keywords that COMMAND DOCS lists. Redis 6.2 has none."""
     def walk(pairs: list) -> Iterator[str]:
-        about = dict(zip_strict(pairs[::2], pairs[1::2]))
+        about = dict(zip(pairs[::2], pairs[1::2], strict=True))
         if about.get(b"token"):
             yield about[b"token"].decode().upper()
         for argument in about.get(b"arguments", []):
@@ -263,7 +262,7 @@ def slots_of_a_cluster(fixture: PeerFixture, program: str) -> None:
         return
     bus_ports = [fixture.free_port(), fixture.free_port()]
     source, target = (fixture.start(name, program, f"--cluster-enabled yes --cluster-port {port}")
-                      for name, port in zip_strict(("source", "target"), bus_ports))
+                      for name, port in zip(("source", "target"), bus_ports, strict=True))
     do(source, "CLUSTER ADDSLOTSRANGE 4000 16383")
     do(target, "CLUSTER ADDSLOTSRANGE 0 3999", f"CLUSTER MEET 127.0.0.1 {source.port} {bus_ports[0]}")
     until("the cluster serves",
@@ -289,7 +288,7 @@ def renamed_commands(fixture: PeerFixture, program: str) -> None:
     chains = [(program, "", "")] + ([("", program, ""), ("", "", program)] if version_of(program) >= (7,) else [])
     for number, programs in enumerate(chains):
         chain: list[Server] = []
-        for name, each in zip_strict("abc", programs):
+        for name, each in zip("abc", programs, strict=True):
             chain.append(fixture.start(f"{name}{number}", each, flags, chain[-1].port if chain else 0))
             catch_up(*chain)
         for _ in range(2):

@@ -13,7 +13,6 @@ from tests.harness.mysql import Mysql, in_mysql
 from tests.harness.needs import library
 from tests.harness.postgres import Postgres
 from tests.harness.programs import spawn
-from tests.harness.zips import zip_strict
 
 FUTURE_MS = 4_102_444_800_123  # 2100-01-01 00:00:00.123 UTC
 ODD_KEYS = [b"'; DROP TABLE t; --", b'"}', b"a,b", b"\\", b"NULL", b" ", b"$1", b"%s", b"../../x", b"/", b".", b"..",
@@ -42,7 +41,7 @@ class StoreClient(Client):
         """The value and the expiry of each key, asked for as the server does."""
         values, *expiries = self.call_all([["MGET", *keys], *(["PEXPIRETIME", key] for key in keys)])
         assert isinstance(values, list), values
-        return list(zip_strict(values, expiries))
+        return list(zip(values, expiries, strict=True))
 
     def hash(self, key: object) -> dict[bytes, bytes]:
         words = self.call("HGETALL", key)

@@ -24,7 +24,6 @@ from collections.abc import Callable, Iterator, Sequence
 
 from tests.harness import HOST, Client, Fixture, Server, resp, sentinel, until
 from tests.harness.failover_group import MASTER_NAME, Group, Member
-from tests.harness.zips import pairwise
 
 from ..clients import load
 from ..kinds import Kind, Metered
@@ -151,7 +150,8 @@ class Writers:
 
     def longest_gap(self, since: float) -> float:
         """That of the half of the writers that has waited longer."""
-        return max(later - earlier for times in self.times for earlier, later in pairwise(times) if later > since)
+        return max(later - earlier for times in self.times for earlier, later in itertools.pairwise(times)
+                   if later > since)
 
     def close(self) -> None:
         self.stopped.set()

@@ -26,11 +26,12 @@ def celery(number: int) -> bytes:
     task_id, tag = (str(uuid.UUID(bytes=dice.randbytes(16), version=4)) for _ in range(2))
     args = arguments(dice)
     body = json.dumps([args, {}, dict.fromkeys(["callbacks", "errbacks", "chain", "chord"])])
-    headers = {"lang": "py", "task": "shop.tasks." + dice.choice(["mail_order", "index_product", "deliver_webhook"]),
-               "id": task_id, **dict.fromkeys(["shadow", "eta", "expires", "group", "group_index"]), "retries": 0,
-               "timelimit": [None, None], "root_id": task_id, "parent_id": None, "argsrepr": repr(args),
-               "kwargsrepr": "{}", "origin": "gen31441@web", "ignore_result": None, "replaced_task_nesting": 0,
-               "stamped_headers": None, "stamps": {}}
+    headers: dict[str, object] = {
+        "lang": "py", "task": "shop.tasks." + dice.choice(["mail_order", "index_product", "deliver_webhook"]),
+        "id": task_id, **dict.fromkeys(["shadow", "eta", "expires", "group", "group_index"]), "retries": 0,
+        "timelimit": [None, None], "root_id": task_id, "parent_id": None, "argsrepr": repr(args),
+        "kwargsrepr": "{}", "origin": "gen31441@web", "ignore_result": None, "replaced_task_nesting": 0,
+        "stamped_headers": None, "stamps": {}}
     properties = {"correlation_id": task_id, "reply_to": "6405e05a-16dc-399c-ad33-77aeaae475e0", "delivery_mode": 2,
                   "delivery_info": {"exchange": "", "routing_key": "celery"}, "priority": 0,
                   "body_encoding": "base64", "delivery_tag": tag}

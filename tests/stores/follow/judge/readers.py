@@ -12,7 +12,6 @@ from tests.harness.cluster import Node
 from tests.harness.fixtures.follow import NearCache
 from tests.harness.resp import is_error
 from tests.harness.slots import slot_of
-from tests.harness.zips import zip_strict
 
 from .ledger import BUSY, NEVER, TABLES, USED_SLOTS, Ledger, keys_in, keys_of, read_of, table_of
 
@@ -71,7 +70,7 @@ class Reader:
             assert is_error(reply, *ERRORS), f"{words} at {self.node.name}: {reply}"
             self.ledger.count("refused reads")
         else:
-            self.take(dict(zip_strict(keys, [reply] if words[0] == "GET" else reply)), sent)
+            self.take(dict(zip(keys, [reply] if words[0] == "GET" else reply, strict=True)), sent)
 
     def take(self, values: dict[str, Any], sent: float) -> None:
         self.judge(BUSY_READS if BUSY in map(table_of, values) else READS, values, sent)

@@ -16,7 +16,6 @@ from tests.harness.marks import long
 from tests.harness.requests import fields_of
 from tests.harness.resp import is_error
 from tests.harness.stores import signalled
-from tests.harness.zips import zip_strict
 
 from .database import Database
 from .faults import all_faults
@@ -156,7 +155,7 @@ class Trial:
             with contextlib.suppress(ConnectionError), self.grid.owner_of(slot).connect() as client:
                 synced, values = client.call_all([("MAP.SYNC", f"{table}:*"), read_of(keys)])
                 if not is_error(synced) and not is_error(values):
-                    for key, value in zip_strict(keys, values):
+                    for key, value in zip(keys, values, strict=True):
                         assert value == rows.get(key) or (value is None and table == FILLED), (key, value, rows)
                     return True
             return False

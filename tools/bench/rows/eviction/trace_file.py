@@ -7,10 +7,9 @@ import gzip
 import io
 import lzma
 import re
-import shutil
-import subprocess
 import zlib
 from collections.abc import Iterator, Sequence
+from compression import zstd
 from pathlib import Path
 from typing import Any
 
@@ -29,16 +28,6 @@ ZSTD_MAGIC = (b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18")  # pzstd begins with a s
 
 
 @contextlib.contextmanager
-def unpacked_by_zstd(path: Path) -> Iterator[Any]:
-    if not shutil.which("zstd"):
-        raise OSError("it needs the program zstd: run tools/setup bench")
-    with path.open("rb") as file, subprocess.Popen(["zstd", "-dcqq"], stdin=file, stdout=subprocess.PIPE) as zstd:
-        yield zstd.stdout
-    if zstd.returncode != 0:
-        raise OSError("zstd finds it damaged or incomplete")
-
-
-@contextlib.contextmanager
 def unpacked(path: Path) -> Iterator[Any]:
     """Yields a buffered binary file. The first bytes tell the compression, whatever the name is."""
     try:
@@ -47,10 +36,10 @@ def unpacked(path: Path) -> Iterator[Any]:
             content: Any = (gzip.open(file) if head.startswith(b"\x1f\x8b") else
                             lzma.open(file) if head.startswith(b"\xfd7zXZ") else
                             bz2.open(file) if re.match(rb"BZh[1-9]1AY&SY", head) else
-                            unpacked_by_zstd(path) if head.startswith(ZSTD_MAGIC) else file)
+                            zstd.open(file) if head.startswith(ZSTD_MAGIC) else file)
             with content as stream:
                 yield stream
-    except (OSError, EOFError, lzma.LZMAError, zlib.error) as error:
+    except (OSError, EOFError, lzma.LZMAError, zlib.error, zstd.ZstdError) as error:
         raise RuntimeError(f"cannot read {path}: {getattr(error, 'strerror', None) or error}") from None
 
 

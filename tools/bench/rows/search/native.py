@@ -15,7 +15,7 @@ FLOAT_BYTES = 4
 @functools.cache
 def library() -> ctypes.CDLL:
     with tempfile.TemporaryDirectory() as folder:
-        words = ["g++", "-std=c++20", "-O3", "-march=native", "-DNDEBUG", "-shared", "-fPIC", "-o",
+        words = ["g++", "-std=c++23", "-O3", "-march=native", "-DNDEBUG", "-shared", "-fPIC", "-o",
                  f"{folder}/native.so", str(Path(__file__).with_suffix(".cc"))]
         if subprocess.run(words, check=False).returncode != 0:
             raise RuntimeError("native.cc does not compile: run tools/setup bench")
