@@ -47,29 +47,30 @@ class Toolchain(NamedTuple):
 
 TOOLCHAINS = {
     "python": Toolchain(
-        [Tool("Python with venv", [sys.executable, "-c", "import ensurepip, sys; print(sys.version)"], "3.10")],
+        [Tool("Python with venv", [sys.executable, "-c", "import ensurepip, sys; print(sys.version)"], "3.15")],
         ["requirements.txt"],
         [[sys.executable, "-m", "venv", "--clear", "venv"],
          [PYTHON, "-m", "pip", "install", "--quiet", "--requirement", "requirements.txt"]]),
     "node": Toolchain(
-        [Tool("Node.js", ["node", "--version"], "20"), Tool("npm", ["npm", "--version"], "9")],
+        [Tool("Node.js", ["node", "--version"], "26"), Tool("npm", ["npm", "--version"], "11")],
         ["package.json"],
         [["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"]]),
     "ruby": Toolchain([Tool("Ruby", ["ruby", "--version"], "2.7")]),
     "php": Toolchain([Tool("PHP", ["php", "--version"], "7.4")]),
     "java": Toolchain(
-        [Tool("a JDK", ["javac", "-version"], "17"), Tool("Maven", ["mvn", "--batch-mode", "--version"], "3")],
+        [Tool("a JDK", ["javac", "-version"], "25"), Tool("Maven", ["mvn", "--batch-mode", "--version"], "3.10")],
         ["pom.xml"],
         [["rm", "-rf", "jars"],
-         ["mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DoutputDirectory=jars"]],
-        ".java", ["javac", *(f"-J{flag}" for flag in SMALL_JVM), "-parameters", "-cp", "../jars/*", "-d", "."]),
+         ["mvn", "--quiet", "--batch-mode", "validate", "dependency:copy-dependencies", "-DoutputDirectory=jars"]],
+        ".java", ["javac", *(f"-J{flag}" for flag in SMALL_JVM), "--release", "25", "-parameters",
+                  "-cp", "../jars/*", "-d", "."]),
     "go": Toolchain(
-        [Tool("Go", ["go", "version"], "1.26")],
+        [Tool("Go", ["go", "version"], "1.27")],
         ["go.mod", "go.sum"],
         [],  # The compiler gets them.
         ".go", ["go", "build", "-o", GO_PROGRAM]),
     "rust": Toolchain(
-        [Tool("Rust", ["cargo", "--version"], "1.88")],
+        [Tool("Rust", ["cargo", "--version"], "1.100")],
         ["Cargo.toml", "Cargo.lock"],
         [["cargo", "build", "--quiet", "--locked", "--package", "redis", "--target-dir", "crates"]],
         ".rs", ["rustc", "--edition", "2024", "-L", "../crates/debug/deps", "--extern",
