@@ -72,9 +72,9 @@ TOOLCHAINS = {
     "rust": Toolchain(
         [Tool("Rust", ["cargo", "--version"], "1.100")],
         ["Cargo.toml", "Cargo.lock"],
-        [["cargo", "build", "--quiet", "--locked", "--package", "redis", "--target-dir", "crates"]],
-        ".rs", ["rustc", "--edition", "2024", "-L", "../crates/debug/deps", "--extern",
-                "redis=../crates/debug/libredis.rlib", "-o", RUST_PROGRAM]),
+        [],  # Cargo gets them. Each program in turn is the main.rs of one package, so they are built only once.
+        ".rs", ["sh", "-ec", 'cp "$1" ../main.rs; cargo build --quiet --locked --target-dir ../crates; '
+                f"cp ../crates/debug/cobnut-clients {RUST_PROGRAM}", "sh"]),
 }
 
 
