@@ -7,6 +7,18 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
   </properties>
+  <!-- Lettuce and Redisson ask for different releases of Netty, whose jars must match. -->
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>4.2.22.Final</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
   <dependencies>
     <dependency>
       <groupId>redis.clients</groupId>
