@@ -117,7 +117,7 @@ list(FILTER world_sources EXCLUDE REGEX "/(key_migration|runtime)/|(_keys|/slot_
 list(FILTER simulator INCLUDE REGEX "/(network.*|copy.*|migrator|database|writer|clients|(group_)?world.*)\\.cc$")
 cobnut_unit_test(world SOURCES ${world_sources} ${simulator} DEPS base)
 target_compile_definitions(world_test PRIVATE COBNUT_SLOTS=64)
-target_compile_options(world_test PRIVATE -O2)
+target_compile_options(world_test PRIVATE -O2 -Wno-free-nonheap-object)  # a false alarm of g++ 16 about a vector
 
 # ---- Tests over sockets
 
