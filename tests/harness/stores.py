@@ -323,17 +323,14 @@ class Load:
 @contextlib.contextmanager
 def signalled(pids: Iterable[int], number: int) -> Iterator[None]:
     """SIGCONT follows. These are no children of the test, so they may end at any time."""
-    def send(process: int, number: int) -> None:
+    def send(pid: int, number: int) -> None:
         with contextlib.suppress(ProcessLookupError):
-            signal.pidfd_send_signal(process, number)
+            os.kill(pid, number)
 
     with contextlib.ExitStack() as endings:
         for pid in pids:
-            with contextlib.suppress(ProcessLookupError):
-                process = os.pidfd_open(pid)
-                endings.callback(os.close, process)
-                endings.callback(send, process, signal.SIGCONT)
-                send(process, number)
+            endings.callback(send, pid, signal.SIGCONT)
+            send(pid, number)
         yield
 
 

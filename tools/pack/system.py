@@ -4,11 +4,13 @@ from __future__ import annotations
 import os
 import re
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Iterable, Collection
 from pathlib import Path
 
 from archive import Entry, Tree, below, copy_of, files_in
 
+# A newer compiler may put its own runtime first. Debian's is enough for programs that contain their C++ runtime.
+RUNTIME = {"libstdc++.so.6": "libstdc++6", "libgcc_s.so.1": "libgcc-s1", "libatomic.so.1": "libatomic1"}
 # The directories from which libraries load plugins, relative to the libraries.
 PLUGINS = {"libcrypto.so.3": "ossl-modules", "libmariadb.so.3": "libmariadb3/plugin"}
 
@@ -30,7 +32,7 @@ def loader_of(program: Path) -> Path:
     return Path(re.findall(r"^\t(/\S+) ", output_of("ldd", program), re.MULTILINE)[0])
 
 
-def libraries_of(programs: Iterable[Path]) -> dict[str, Path]:
+def libraries_of(programs: Collection[Path]) -> dict[str, Path]:
     """The shared libraries and their plugins, by their paths below a directory of libraries."""
     listed = output_of("ldd", *programs)
     if missing := re.findall(r"(\S+) => not found", listed):
@@ -38,7 +40,13 @@ def libraries_of(programs: Iterable[Path]) -> dict[str, Path]:
     libraries = {name: Path(path) for name, path in re.findall(r"^\t([^/\s]+) => (.+) \(0x", listed, re.MULTILINE)}
     plugins = {f"{folder}/{path.name}": path for name, folder in PLUGINS.items() if name in libraries
                for path in (libraries[name].parent / folder).glob("*.so")}
-    return libraries | plugins
+    has_own_runtime = not re.search(r"NEEDED +libstdc\+\+", output_of("objdump", "--private-headers", *programs))
+    runtime = {name: packaged_file(RUNTIME[name], name) for name in libraries if has_own_runtime and name in RUNTIME}
+    return libraries | runtime | plugins
+
+
+def packaged_file(package: str, name: str) -> Path:
+    return next(path for path in files_of(package) if path.name.startswith(name) and not path.is_symlink())
 
 
 def without_usr(path: str | Path) -> str:
