@@ -69,13 +69,6 @@ class SuitesTest(unittest.TestCase):
                 wanted = 0 if marks.long in marks.marks_of(scenario) else len(marks.own_entries_of(scenario)) or 1
                 self.assertEqual(runs[title], wanted, f"{name} {title}")
 
-    def test_python_3_9_can_load_each_file(self) -> None:
-        for file in suites.TESTS.rglob("*.py"):
-            tree = ast.parse(file.read_bytes(), str(file), feature_version=(3, 9))
-            annotations = [getattr(node, field, None) for node in ast.walk(tree) for field in ("annotation", "returns")]
-            if any(isinstance(node, ast.BitOr) for each in annotations if each for node in ast.walk(each)):
-                self.assertIn("__future__.annotations", imports_of(file), f"{file} has a type such as `A | B`")
-
     def test_only_a_suite_imports_its_modules(self) -> None:
         names = {path: name for name, path in suites.paths().items()}
 

@@ -239,7 +239,7 @@ class Manual(unittest.TestCase):
     def test_the_front_page_quotes_the_tables(self) -> None:
         """`--write-docs` leaves its sentences alone, so this tells which of their figures a new run has changed."""
         front = Path(ROOT, "README.md").read_text(encoding="utf-8")
-        quoted = re.findall(r"\b(?:\d\.\d\d|\d\d\.\d|\d\d,\d{3})\b", front)  # as `rounded` writes them
+        quoted = re.findall(r"(?<!Python )\b(?:\d\.\d\d|\d\d\.\d|\d\d,\d{3})\b", front)  # as `rounded` writes them
         self.assertTrue(quoted)
         self.assertEqual([number for number in quoted if f"| {number} |" not in self.text], [])
 
