@@ -84,7 +84,7 @@ class Mirror final : public MutationListener {
   bool needs_passes() const;
   // The reports up to this time are settled. That counts if the map is whole, and is followed.
   void note_followed(uint64_t role_epoch, int64_t as_of_ms);
-  void promise(int64_t as_of_ms);  // No query may run before memory has the commits up to then.
+  void promise(int64_t as_of_ms);     // No query may run before memory has the commits up to then.
   void order_pass(int64_t after_ms);  // A map that needs passes must begin one after that time.
   int64_t ordered_ms() const { return ordered_ms_.load(); }
   const std::string& record_name() const { return record_name_; }

@@ -31,7 +31,7 @@ add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field
 # These make arm64 compute as x86-64 does. By default its char is unsigned, and a * b + c is rounded only once.
 add_compile_options(-fsigned-char -ffp-contract=off)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  add_compile_options(-Wthread-safety)
+  add_compile_options(-Wthread-safety -Wno-cpp)  # Debian's doctest includes <ciso646>
 else()
   set(FALSE_ALARMS -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)  # of g++ 12 about std::string at -O3 (GCC bug 105651)
   set(COLLECT_SELDOM --param=ggc-min-heapsize=524288)  # g++ collects no garbage until it has this many kB

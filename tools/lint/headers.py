@@ -19,6 +19,7 @@ STAMPS = os.path.join(files.CACHE, "headers")
 COMPILER = "clang++-22"
 FLAGS = ("-std=c++23 -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missing-field-initializers "
          "-Wno-deprecated-declarations "  # of std::stable_sort() in libstdc++ 12
+         "-Wno-cpp "  # Debian's doctest includes <ciso646>
          "-fno-exceptions -fno-rtti -DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS -Isrc -I. "
          '-DCOBNUT_SOURCES="."').split()
 FLAGS += [flag.replace("-I", "-isystem", 1) for flag in  # the libraries that our headers include by bare names

@@ -26,6 +26,7 @@ import groups
 STAMPS = os.path.join(files.CACHE, "tidy")
 JOINED = os.path.join(files.ROOT, ".cache", "tidy")  # below .clang-tidy, which holds for these files too
 WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option",
+            "-Wno-cpp",  # Debian's doctest includes <ciso646>
             "-Wno-deprecated-declarations"]  # of std::stable_sort() in libstdc++ 12; g++ warns of ours
 FALSE_IN_GROUPS = ("-Wno-shadow", "-Wno-unused-private-field")  # Entry reads some fields by their offset
 # The flags that say what the code means. clang can't read g++'s precompiled headers.
