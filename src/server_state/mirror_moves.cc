@@ -27,10 +27,12 @@ bool Mirror::holds(uint32_t slot) const {
 void Mirror::change_slot(uint32_t slot, SlotState next) {
   const SlotState before = server_.cluster.slots.state(slot);
   if (before == next) return;
+  const bool is_leaving = (is_owned(before) && next == SlotState::kElsewhere) ||
+                          (before == SlotState::kServed && leaves_slot_to_target(store_, next));
   if (before == SlotState::kOfMaster && next == SlotState::kServed) {
     slots.take(slot);  // A promoted replica has the rows already, and may inherit their age (F17).
-  } else if (before == SlotState::kServed && leaves_slot_to_target(store_, next)) {
-    slots.note_move();
+  } else if (is_leaving) {
+    slots.note_move();  // The age must be logged anew, for the slots that remain.
   } else if (next == SlotState::kServed || is_open_slot(next)) {
     const bool was_held = holds(slot);
     if (!was_held) load_slot(slot);
@@ -38,8 +40,6 @@ void Mirror::change_slot(uint32_t slot, SlotState next) {
   } else if (before == SlotState::kImporting) {
     // The import is cancelled. The loader drops a marked key whose slot is not held.
     for (const std::string& name : keys_in_memory(slot)) queue_key(Key(name), Knowledge::kUnknown);
-  } else if (is_owned(before) && next == SlotState::kElsewhere) {
-    slots.note_move();  // No successor inherits an age that was logged for other slots.
   }
 }
 
