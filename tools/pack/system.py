@@ -4,7 +4,7 @@ from __future__ import annotations
 import os
 import re
 import subprocess
-from collections.abc import Iterable, Collection
+from collections.abc import Collection, Iterable
 from pathlib import Path
 
 from archive import Entry, Tree, below, copy_of, files_in
