@@ -183,7 +183,7 @@ dev:            ## build file by file in build-dev/, for editors and gdb; runs T
 	@tools/setup edit || true
 	@tools/dev $(TESTS)
 
-old-binary:     ## build the release VERSION=0.6.0 of tools/releases.txt, and print its path for --old-binary; OPTIMISED=yes
+old-binary:     ## build the release VERSION=0.7.0 of tools/releases.txt, and print its path for --old-binary; OPTIMISED=yes
 	@$(OLD_BINARY) "$(VERSION)"
 
 build:          ## the release build with the test programs, in build/; UNITY=no compiles file by file
@@ -299,6 +299,7 @@ UPGRADES_0.4.0 = $(UPGRADES_OF_SEARCH_BOX) "stores deleted_row_released_sqlite"
 UPGRADES_0.5.0 = $(UPGRADES_OF_SEARCH_BOX) $(UPGRADES_OF_OUTBOXES)
 UPGRADES_0.6.0 = $(UPGRADES_OF_OUTBOXES) "compaction disk_filled_by_old_release" "archive upgrade" "failover upgrade upgrade_to_a_secret" \
   "stores half_upgraded_increments_postgres half_upgraded_increments_mysql" "mirror half_upgraded"
+UPGRADES_0.7.0 = "archive upgrade" "failover upgrade upgrade_to_a_secret"
 UPGRADE_FROM = $(or $(VERSION),$(shell tail -n 1 tools/releases.txt | cut -d ' ' -f 1))
 
 upgrades:       ## the last release, or VERSION=0.5.0, beside this server; then that release's own scenarios against this server

@@ -109,7 +109,7 @@ spec:
       terminationGracePeriodSeconds: 120  # a stop waits for stores and for the disk
       containers:
         - name: cobnut
-          image: "cobnut:0.7.0"
+          image: "cobnut:0.8.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

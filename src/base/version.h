@@ -8,7 +8,7 @@
 
 namespace cobnut {
 
-constexpr char kCobnutVersion[] = "0.7.0";
+constexpr char kCobnutVersion[] = "0.8.0";
 constexpr char kDefaultRedisVersion[] = "7.4.0";
 
 // The option redis-version. It is set at the start, before there is a second thread.
