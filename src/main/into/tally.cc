@@ -7,6 +7,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/option_table.h"
 
 namespace cobnut::into {
 namespace {
