@@ -58,7 +58,8 @@ ARM64_FLAGS ?=
 
 CHOICES = $(if $(UNITY),-DUNITY=$(UNITY)) $(if $(WERROR),-DWERROR=$(WERROR))
 CMAKE = cmake -S . -G Ninja $(CHOICES)
-BUILD = cmake --build $(1) -j $(JOBS) --target $(2)
+# The compiler is faster with huge pages.
+BUILD = GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864 cmake --build $(1) -j $(JOBS) --target $(2)
 # build/ gets its tests only when a target asks for them, because they need more packages.
 IS_CONFIGURED = test -f build/build.ninja -a -z "$(strip $(CHOICES))"
 HAS_TESTS = grep -qsx BUILD_TESTING:BOOL=ON build/CMakeCache.txt

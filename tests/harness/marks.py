@@ -48,6 +48,8 @@ long = Mark("long")  # only a run of the whole suite has it, such as `make store
 sanitized = Mark("sanitized")
 unsanitized = Mark("unsanitized")
 not_under_tsan = Mark("not_under_tsan")
+# The scenario needs a program that links the checked server, such as note_server. CI has those only under ASan.
+checked = Mark("checked")
 
 
 def needs(need: Need) -> Mark:

@@ -67,13 +67,16 @@ def sanitizers_of(suite: Suite, scenario: Scenario, covered: set[str]) -> set[st
     own = marks.marks_of(scenario)
     if marks.unsanitized in own:
         return set()
+    if marks.checked in own:
+        return {"asan"}
     sanitizers = set(SANITIZERS) if marks.sanitized in own else set(suite.sanitizers) - covered
     return sanitizers - {"tsan"} if marks.not_under_tsan in own else sanitizers
 
 
 def labels_of(suite: Suite, scenario: Scenario, sanitizers: set[str]) -> tuple[str, ...]:
-    is_smoke = marks.smoke in marks.marks_of(scenario)
-    return (suite.label, *["smoke"] * is_smoke, *(f"quick_{each}" for each in sorted(sanitizers)))
+    own = marks.marks_of(scenario)
+    return (suite.label, *(mark.name for mark in (marks.smoke, marks.checked) if mark in own),
+            *(f"quick_{each}" for each in sorted(sanitizers)))
 
 
 def entries_of(name: str, suite: Suite) -> Iterator[Entry]:

@@ -55,6 +55,10 @@ class SuitesTest(unittest.TestCase):
             "s.3": ("s d", "integration quick_tsan"),
             "s.4": ("s f", "integration quick_asan quick_tsan")})
 
+    def test_a_checked_scenario_runs_under_asan(self) -> None:
+        self.assertEqual(entries_of(Suite(None, {"a": marked(marks.checked), "b": marked()})), {
+            "s.1": ("s a", "integration checked quick_asan"), "s.2": ("s b", "integration")})
+
     def test_a_mark_may_hold_for_some_kinds(self) -> None:
         scenario = marked(marks.long.on("mysql"))
         suite = Suite(None, {kind: marks.variant(scenario, kind) for kind in ("sqlite", "mysql")})

@@ -58,6 +58,8 @@ if(SANITIZE)
     # These passes of the optimiser are slow on instrumented code.
     add_compile_options(-fno-tree-pta -fno-tree-dominator-opts -fno-tree-fre -fno-dse -fno-tree-dse -fno-forward-propagate
                         -fno-tree-loop-optimize -fno-ipa-modref -fira-region=one)
+    # A long function calls the checks of `address`, and does not inline them. It is checked as before.
+    add_compile_options(--param=asan-instrumentation-with-call-threshold=16)
   endif()
 endif()
 

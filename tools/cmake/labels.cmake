@@ -28,20 +28,37 @@ set(tsan_units base shard shard_yield tier)
 # The types meet the address sanitizer in their fuzz targets, in differ_briefly and in the suite `types`.
 set(asan_units ${fuzz_smokes} acl base memory store_protocol search tier)
 cobnut_label(quick_tsan ${tsan_units} ${many_threads} ${races})
-cobnut_label(quick_asan ${asan_units} ${many_threads} configuration_test aof_import_test kept_logs_test lifecycle_test
-             log_disk_test long_words_test protocol_test random_bytes_test records_test resp3_test security_test)
 
-# .ci/run does not compile these for the release build. It runs them under a sanitizer. The target ci_tests builds all
-# others.
-set(repeated ${tsan_units} ${asan_units})
-list(REMOVE_ITEM repeated ${smoke_units})
-set_property(TEST ${repeated} APPEND PROPERTY LABELS repeated)
+# CI compiles the checked server only under the address sanitizer. So the unit tests that link it run there.
+set(server_units "")
+foreach(folder ${SERVER_FOLDERS})
+  if(TARGET ${folder}_test AND NOT folder IN_LIST tsan_units AND NOT folder IN_LIST asan_units)
+    list(APPEND server_units ${folder})
+  endif()
+endforeach()
+cobnut_label(quick_asan ${asan_units} ${server_units} commands_random ${many_threads} configuration_test aof_import_test
+             kept_logs_test lifecycle_test log_disk_test long_words_test protocol_test random_bytes_test records_test
+             resp3_test security_test)
+add_dependencies(quick_asan_tests programs preloads note_server)
+
+if(SANITIZE MATCHES "address" AND NOT "$ENV{COBNUT_QUICK_BUILD}" STREQUAL "" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # The sources of these tests get no checks, which shortens the build. The product's libraries keep theirs.
+  foreach(test ${server_units} integration)
+    target_compile_options(${test}_test PRIVATE -fno-sanitize=undefined --param=asan-instrument-reads=0
+                           --param=asan-instrument-writes=0 --param=asan-stack=0 --param=asan-globals=0)
+  endforeach()
+endif()
+
+# The label `checked` has the tests whose programs CI takes from a sanitizer's build. The target ci_tests builds all others.
+set(checked ${tsan_units} ${asan_units} ${server_units})
+list(REMOVE_ITEM checked ${smoke_units})
+set_property(TEST ${checked} commands_random ${socket_test_names} APPEND PROPERTY LABELS checked)
 get_target_property(programs unit_tests MANUALLY_ADDED_DEPENDENCIES)
-foreach(test ${repeated})
+foreach(test ${checked})
   list(REMOVE_ITEM programs ${test} ${test}_test)
 endforeach()
 add_custom_target(ci_tests)
-add_dependencies(ci_tests server_tests ${programs})
+add_dependencies(ci_tests programs preloads bench_clients ${programs})
 
 # The longest begin first. ctest knows them by itself only after a run.
 set_tests_properties(eviction_test foreign_master_test own_master_test log_start_test log_test memory_test

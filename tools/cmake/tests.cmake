@@ -143,7 +143,8 @@ foreach(file ${socket_tests})
   else()
     cobnut_lacking(${test} hiredis)
   endif()
-  set_tests_properties(${test} PROPERTIES TIMEOUT 900 LABELS integration)
+  set_tests_properties(${test} PROPERTIES TIMEOUT 900 LABELS "integration;sockets")
+  list(APPEND socket_test_names ${test})
 endforeach()
 
 # ---- The build's own tools

@@ -138,7 +138,7 @@ class InstallTest(Fixture, unittest.TestCase):
     @needs(library("backtrace"))
     @needs(program("dh"))
     def test_package(self) -> None:
-        self.make("package-files", PACKAGE_DIR=self.folder)
+        self.make("package-files", PACKAGE_DIR=self.folder, DPKG_DEB_COMPRESSOR_LEVEL="0")  # which is the quickest
         packages = [name for name in os.listdir(self.folder) if name.endswith(".deb")]
         self.assertEqual(len(packages), 1)
         package = self.path(packages[0])

@@ -9,6 +9,7 @@ from tests.harness.fixtures.databases import OwnStore
 from tests.harness.fixtures.log import LOGGED, LogFixture, LogNode
 from tests.harness.fixtures.maps import DURABLE, NO_MAPS
 from tests.harness.fixtures.stores import BEHIND, MAP, map_of
+from tests.harness.marks import checked
 from tests.harness.programs import redis_server
 from tests.harness.requests import lines, run
 
@@ -28,6 +29,7 @@ def write_notes(node: LogNode) -> dict[bytes, bytes]:
     return {b"a": b"1", b"b": b"2"}
 
 
+@checked
 def test_new_kind_in_log(fixture: LogFixture) -> None:
     """a new kind of side data outlasts a kill, FLUSHALL, and compactions of both kinds"""
     node = with_notes(fixture, *LOGGED)
@@ -40,6 +42,7 @@ def test_new_kind_in_log(fixture: LogFixture) -> None:
     assert not (node.data_log / "1.log").exists()
 
 
+@checked
 def test_new_kind_in_dump(fixture: LogFixture) -> None:
     """a new kind of side data is in the files of BGSAVE and SAVE, which can begin a log and the usual server reads"""
     node = with_notes(fixture, *DEBUG, "--save", "")
@@ -60,6 +63,7 @@ def test_new_kind_in_dump(fixture: LogFixture) -> None:
         assert notes(node) == written | {b"c": b"3"}
 
 
+@checked
 def test_new_kind_at_replicas(fixture: LogFixture) -> None:
     """a full sync replaces a new kind of side data, its changes follow, and Redis as a replica sees none of them"""
     master, replica = with_notes(fixture, "--save", ""), with_notes(fixture, *LOGGED)
