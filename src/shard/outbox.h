@@ -65,7 +65,7 @@ struct OutboxStep {
   Kind kind = Kind::kPlain;
   bool is_held = false;  // It is or follows a refused write, so deletes may overtake it (O15).
 
-  // -- The remaining fields are local to this process: they are neither persisted nor replicated.
+  // -- Of the remaining fields, only `transaction` and `deleted_ms` are persisted and replicated.
   bool is_under_way = false;
   bool is_in_doubt = false;  // an attempt may have stored it (O14)
   bool is_refused = false;   // the next change of its key takes it along
@@ -73,8 +73,7 @@ struct OutboxStep {
   bool is_lone_set = false;  // a write-through whose request only overwrites this key
   bool is_followed = false;  // another change lies between its place and its last change
   uint64_t request = 0;      // the first change of the request or batch that has made it
-  // The first change of its command, EXEC or script. It is 0 after a restart.
-  uint64_t transaction = 0;
+  uint64_t transaction = 0;  // the first change of its command, EXEC or script
   std::shared_ptr<const std::string> refusal;  // why its write-through must not be sent (O28)
   int64_t since_ms = 0, deleted_ms = 0;        // monotonic times: its first change, and its DEL
   TicketPointer after;                         // the previous write in its client's pipeline

@@ -10,6 +10,17 @@
 #include "store/relation_log.h"
 
 namespace cobnut::store {
+namespace {
+
+// A SQL table may do anything until relate_maps() has seen its catalog again.
+void forget_table_traits(Store& store) {
+  TableTraits& table = store.table;
+  for (std::atomic<bool>* trait :
+       {&table.writes_run_code, &table.deletes_run_code, &table.cascades, &table.is_linked})
+    trait->store(store.source.is_sql());
+}
+
+}  // namespace
 
 Status StoreWriter::start() {
   return thread_.start("store-writer", [this] {
@@ -66,7 +77,8 @@ int64_t StoreWriter::round() {
 }
 
 // After a change of role or a DEBUG RELOAD, the outboxes may have been rebuilt from their records.
-// The writer then forgets its queue, and takes its maps over again.
+// The writer then forgets its queue, and takes its maps over again. It also forgets what the tables
+// do, since they may have got triggers while another node led.
 void StoreWriter::follow_role(uint64_t role_epoch) {
   const uint64_t outbox_clears = server_.stores.outbox_clears.load();
   if (role_epoch == role_epoch_ && outbox_clears == outbox_clears_) return;
@@ -74,6 +86,7 @@ void StoreWriter::follow_role(uint64_t role_epoch) {
   outbox_clears_ = outbox_clears;
   for (MapWriter* map : writer_.maps) {
     writer_.queue.remove_map(map->number);
+    forget_table_traits(map->store);
     map->session.recover_outbox();
     map->has_answered_entries = true;
     map->store.progress.first_step.store(0);
@@ -81,6 +94,7 @@ void StoreWriter::follow_role(uint64_t role_epoch) {
     map->context.health.set_held_up({});
   }
   scanner_.rewind();
+  are_relations_current_ = false;
   writer_.settled_position = 0;
 }
 

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "executor/stores/outbox_records.h"
+#include "executor/stores/outbox_steps.h"
 #include "executor/stores/write_basis.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/sliced_walk.h"
@@ -144,6 +145,7 @@ bool drop_all_rows(StoreContext& context, uint64_t role_epoch) {
 
 bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how,
                MapAttempts& attempts) {
+  note_inherited_steps(context.server, context.store);
   size_t set_aside = 0;
   bool may = true;
   for (size_t i = 0; i < context.server.shards.size() && may; i++) {

@@ -157,7 +157,7 @@ def test_through_after_cascade(fixture: StoreFixture, table: AnyTable) -> None:
     chain.expect("SELECT id, p FROM c", "2|2", "5|3", "6|3")
 
 
-def serve_lines(fixture: StoreFixture, table: AnyTable, mode: str) -> Chain:
+def serve_lines(fixture: StoreFixture, table: AnyTable, mode: str, *flags: object) -> Chain:
     """A trigger copies the counter of a:1 into each new row of `line`."""
     chain, price = Chain(fixture, table), "(SELECT n FROM a WHERE id = 1)"
     table.sql("CREATE TABLE line (id integer PRIMARY KEY, v text, price integer)")
@@ -171,7 +171,7 @@ def serve_lines(fixture: StoreFixture, table: AnyTable, mode: str) -> Chain:
                   "RETURN NEW; END $$;"
                   "CREATE TRIGGER copy BEFORE INSERT ON line FOR EACH ROW EXECUTE FUNCTION copy_price()")
     chain.columns["line"] = "id,v"
-    return chain.serve(mode)
+    return chain.serve(mode, *flags)
 
 
 PRICES = "SET line:1 x; HSET a:1 n 20; SET line:2 x; HINCRBY a:1 n 10; SET line:3 x; HSET a:1 n 40"

@@ -46,7 +46,8 @@ def run_script(table: AnyTable, script: str, database: str = "") -> None:
 
 def schema_for(table: AnyTable) -> str:
     """SQLite cannot change NEW, so there the line's price stays NULL."""
-    triggers = {f"AFTER {event}": f"INSERT INTO audit VALUES ({row})" for event, row in AUDITS.items()}
+    triggers = {f"AFTER {event}": f"INSERT INTO audit (what, id, amount) VALUES ({row})"
+                for event, row in AUDITS.items()}
     if isinstance(table, PostgresTable):
         triggers["BEFORE INSERT ON l"] = f"NEW.price = {PRICE}; {BOOKING}"
         return SCHEMA + ";" + "".join(

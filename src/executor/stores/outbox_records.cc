@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/numbers.h"
 #include "command_api/changes/record.h"
 
@@ -29,11 +30,13 @@ constexpr size_t kRowHeadWords = 3, kPartsHeadWords = 3;  // They go before the 
 constexpr Bytes kPartsMark = "9223372036854775807", kNeedsRowMark = "9223372036854775806";
 constexpr Bytes kStepMark = "9223372036854775805", kStepsDoneMark = "9223372036854775804";
 constexpr Bytes kDisplacedMark = "9223372036854775803", kHeldMark = "9223372036854775802";
+constexpr Bytes kRequestMark = "9223372036854775801";
 constexpr Bytes kEditNames[] = {"unknown", "appends", "assigns", "adds"};       // by Basis::Edit
 constexpr Bytes kStepNames[] = {"plain", "structural", "delete", "unordered"};  // by Kind
 constexpr Bytes kBasisNames[] = {"null", "value", "null-sum", "sum", "nothing"};
 constexpr size_t kHasOld = 1, kIsSum = 2, kNoBasis = 4;  // indexes of these
 constexpr size_t kOrderAt = 5, kStepKindAt = 7, kStepScopeAt = 8, kHeldEditAt = 5;
+constexpr size_t kStepOrderAt = 4, kTransactionAt = 5, kStepTimeAt = 6;
 constexpr size_t kReasonAt = 5, kDisplacedOrderAt = 6, kDisplacedKindAt = 7, kCountAt = 8;
 constexpr Bytes kScopeNames[] = {"whole", "patch", "create", "replace"};  // by RowChange::Scope
 constexpr size_t kPartsNumberAt = 4, kScopeAt = 5, kFieldsAt = 7;
@@ -98,6 +101,16 @@ void with_put_args(Bytes key, uint64_t change_number, const RowChange* change, F
 }
 
 template <typename F>
+void with_request_args(Bytes key, Bytes order, const OutboxStep& step, F write) {
+  const bool has_earlier_change = step.transaction != 0 && step.transaction != step.number;
+  if (!has_earlier_change && !step.is_delete()) return;
+  const std::string transaction = std::to_string(step.transaction);
+  const std::string time = to_text(timestamp_at(step.deleted_ms).unix_ms);
+  const Bytes argv[] = {kOutboxCommand, key, "DONE", kRequestMark, order, transaction, time};
+  write(argv);
+}
+
+template <typename F>
 void with_step_args(Bytes key, uint64_t previous, const OutboxStep& step, F write) {
   const RowChange& change = *step.change;
   const std::string numbers[] = {std::to_string(step.number), std::to_string(step.order),
@@ -108,6 +121,7 @@ void with_step_args(Bytes key, uint64_t previous, const OutboxStep& step, F writ
                            numbers[2], kStepNames[static_cast<size_t>(step.kind)]});
   add_parts_args(argv, change);
   write(argv);
+  with_request_args(key, numbers[1], step, write);
   if (!step.is_held) return;
   const RowChange::Basis* const basis = change.basis_of("");
   const Bytes held[] = {
@@ -138,9 +152,7 @@ void with_displaced_args(Bytes key, const OutboxEntry& entry, F write) {
 
 template <typename F>
 void with_entry_args(Bytes key, const OutboxEntry& entry, F write) {
-  if (entry.is_through || !entry.has_steps()) {
-    with_put_args(key, entry.number, entry.is_through ? nullptr : entry.change.get(), write);
-  } else {
+  if (!entry.is_through) {
     uint64_t previous = 0;
     for (const OutboxStep& step : entry.steps) {
       with_put_args(key, step.number,
@@ -148,6 +160,9 @@ void with_entry_args(Bytes key, const OutboxEntry& entry, F write) {
       with_step_args(key, std::exchange(previous, step.order), step, write);
     }
   }
+  // A replica may be copied between a PUT and its step, so it may also have earlier steps.
+  if (entry.is_through || !entry.has_steps())
+    with_put_args(key, entry.number, entry.is_through ? nullptr : entry.change.get(), write);
   const std::string number = std::to_string(entry.number);
   const Bytes aside[] = {kOutboxCommand, key, "ASIDE", number, entry.set_aside};
   if (!entry.set_aside.empty()) write(aside);
@@ -297,9 +312,12 @@ bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
   std::optional<RowChange> change =
       change_of_parts(argv.subspan(kStepScopeAt), *entry->change, number);
   if (!change || (owner_of(order) != nullptr && owner_of(order) != entry)) return false;
-  // A copy that was made between the PUT and this record has no steps. It keeps their sum.
+  // The earlier steps are missing if this record comes before the copy of its entry, or if 0.7.0
+  // has made that copy right after the PUT. The step then keeps their sum.
   const bool lacks_steps = previous != 0 && owner_of(previous) != entry;
   OutboxStep step{order, number, order, entry->change, static_cast<OutboxStep::Kind>(kind)};
+  step.is_followed = order != number;  // No record says whether a change lies between the two.
+  step.transaction = number;
   step.since_ms = entry->since_ms;
   if (!lacks_steps) step.change = std::make_shared<const RowChange>(std::move(*change));
   if (previous == 0) outbox.edit(key, [&](OutboxEntry& own) { own.change = step.change; });
@@ -308,17 +326,40 @@ bool apply_step(Server& server, std::span<const Bytes> argv, Effects* effects) {
   return true;
 }
 
+// Returns nullptr if the key has no step of this order.
+OutboxStep* step_of_key(const Outbox& outbox, Bytes key, uint64_t order) {
+  const Outbox::Placed* const placed = outbox.find_step(order);
+  return placed != nullptr && placed->named->first == key ? &*placed->step : nullptr;
+}
+
+// A time in the future counts as now, so a wrong clock holds a DEL for at most its write-delay.
+bool apply_request(Server& server, std::span<const Bytes> argv, Effects* effects) {
+  if (argv.size() != kStepTimeAt + 1) return false;
+  const auto order = parse_uint(argv[kStepOrderAt]), transaction = parse_uint(argv[kTransactionAt]);
+  const std::optional<int64_t> unix_ms = parse_int(argv[kStepTimeAt]);
+  if (!order || !transaction || !unix_ms) return false;
+  OutboxStep* const step =
+      step_of_key(server.shards.of(Key(argv[1]).position).outbox, argv[1], *order);
+  if (step == nullptr) return true;
+  const Timestamp now = timestamp_at(monotonic_clock_ms());
+  const int64_t age_ms = std::max<int64_t>(now.unix_ms - std::max<int64_t>(*unix_ms, 0), 0);
+  step->transaction = *transaction;
+  step->deleted_ms = now.clock_ms - age_ms;
+  if (effects != nullptr) effects->write_outbox(argv);
+  return true;
+}
+
 bool apply_held(Server& server, std::span<const Bytes> argv, Effects* effects) {
   if (argv.size() != kHeldEditAt + 1) return false;
-  const auto order = parse_uint(argv[kHeldEditAt - 1]);
+  const auto order = parse_uint(argv[kStepOrderAt]);
   const size_t edit = index_in(kEditNames, argv.back());
   if (!order || edit == std::size(kEditNames)) return false;
   Outbox& outbox = server.shards.of(Key(argv[1]).position).outbox;
-  const Outbox::Placed* const placed = outbox.find_step(*order);
-  if (placed == nullptr || placed->named->first != argv[1]) return true;
+  const OutboxStep* const step = step_of_key(outbox, argv[1], *order);
+  if (step == nullptr) return true;
   outbox.hold_step(*order);
   if (edit != 0) {
-    RowChange change = *placed->step->change;
+    RowChange change = *step->change;
     for (RowChange::Basis& basis : change.bases)
       basis.edit = static_cast<RowChange::Basis::Edit>(edit);
     outbox.set_change(*order, std::move(change));
@@ -475,6 +516,8 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
   }
   if (argv[2] == "DONE" && argv[kNumberAt] == kStepMark) return apply_step(server, argv, effects);
   if (argv[2] == "DONE" && argv[kNumberAt] == kHeldMark) return apply_held(server, argv, effects);
+  if (argv[2] == "DONE" && argv[kNumberAt] == kRequestMark)
+    return apply_request(server, argv, effects);
   if (argv[2] == "DONE" && argv[kNumberAt] == kDisplacedMark)
     return apply_displaced(server, argv, effects);
   const Key key(argv[1]);

@@ -11,6 +11,7 @@
 //   OUTBOX key DONE 9223372036854775804 order
 //   OUTBOX key DONE 9223372036854775803 number [reason order kind count row... parts...]
 //   OUTBOX key DONE 9223372036854775802 order edit
+//   OUTBOX key DONE 9223372036854775801 order transaction time
 //
 // No entry has one of these large numbers, so a version that does not know a form skips it. The
 // first three follow a PUT, which has the sum of all unsent changes.
@@ -27,6 +28,9 @@
 //           of a step from its scope on.
 //   ...802  follows a step that is held (O15). It also says how that step has edited a string or
 //           a document: unknown, appends, assigns or adds (O29).
+//   ...801  follows a step that deletes, or whose request has made an earlier change. It has the
+//           number of that request's first change, and the Unix time of the step's last change.
+//           Without it, as up to 0.7.0, the step is a request of its own, and a DEL is old.
 //
 // All functions REQUIRE that the shard of the key is held. `effects` is nullptr if changes are not
 // being recorded.

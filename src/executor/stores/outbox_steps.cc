@@ -189,4 +189,12 @@ void retry_displaced_steps(Server& server, Store& store, const Key& key, Effects
   }
 }
 
+// The last number also covers the steps of the writer's other maps, which may be taken over later.
+// Any of the steps may run code or cascade, since the catalogs are not read yet.
+void note_inherited_steps(const Server& server, Store& store) {
+  ChangeMarks& marks = *store.marks;
+  for (std::atomic<uint64_t>* mark : {&marks.any, &marks.of_code, &marks.of_cascade})
+    raise_to(*mark, server.stores.last_number());
+}
+
 }  // namespace cobnut

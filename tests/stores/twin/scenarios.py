@@ -4,11 +4,12 @@ from __future__ import annotations
 import functools
 from collections.abc import Sequence
 
-from tests.harness.fixtures.stores import THROUGH, StoreFixture
+from tests.harness.fixtures.stores import BEHIND, THROUGH, StoreFixture
 from tests.harness.marks import Scenario, long, unsanitized, variant
 from tests.harness.runner import Counts
 
 from ..shop import Shop
+from .backlog_trial import BacklogTrial
 from .behind import BehindTrial
 from .databases import Databases, MysqlDatabases, PostgresDatabases
 from .shop_trial import ShopTrial
@@ -73,3 +74,18 @@ SEEDED_TWINS |= {f"twin_shop_{mode}_{layout}_{kind}": long(shop_twin(kind, mode,
 SEEDED_TWINS |= {f"twin_shop_planned_{kind}": long(shop_twin(kind, "behind", True, 50, has_table=False))
                  for kind in KINDS}
 SEEDED_TWINS["twin_shop_sqlite"] = unsanitized(shop_twin("sqlite", "behind", False, 4))
+
+
+def backlog_twin(kind: str, in_group: bool, is_long: bool = True) -> Scenario:
+    """The short form has each kind of takeover once."""
+    def scenario(fixture: StoreFixture, seeds: range, count: int) -> Counts:
+        """a shop's audit equals the twin's row by row, although each takeover finds a backlog and adds to it"""
+        trial = BacklogTrial(Shop(fixture, fixture.database(kind), BEHIND), seeds[0], in_group)
+        return trial.run(trial.takeovers(), count if is_long else len(trial.takeovers()))
+
+    return long(scenario) if is_long else unsanitized(scenario)
+
+
+BACKLOG_TWINS = {f"twin_backlog_{layout}_{kind}": backlog_twin(kind, in_group)
+                 for kind in KINDS for layout, in_group in LAYOUTS.items()}
+BACKLOG_TWINS["twin_backlog"] = backlog_twin("postgres", in_group=True, is_long=False)

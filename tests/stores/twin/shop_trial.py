@@ -12,7 +12,7 @@ import random
 import signal
 import sqlite3
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple, cast
 
 from tests.harness import WAIT_SECONDS, Client, Server, until
@@ -29,7 +29,6 @@ from ..shop import NOTE, Shop, run_script, schema_for
 from .sessions import MysqlSession, PostgresSession, SqliteSession
 
 PAUSE_SECONDS = 0.008  # between two requests, and five times that between two statements of the application
-NODE_TIMEOUT_MS = 2500
 ORDERS_AROUND_EVENT = 6  # so many are acknowledged before an event, and as many after it
 TABLES = {"p": "1", "o": "1", "l": "1", "audit": "1, 2, 3"}  # with the columns by which they are sorted
 
@@ -42,11 +41,13 @@ class Sale(NamedTuple):
 
 
 class ShopTrial:
+    node_timeout_ms = 2500
+
     def __init__(self, shop: Shop, seed: int, in_group: bool) -> None:
         self.shop, self.table, self.dice = shop, shop.table, random.Random(seed)
         self.is_through = THROUGH in shop.maps["p:*"]
         self.numbers, self.counts = itertools.count(1), Counts()
-        self.group: Group | None = shop.form_group(timeout_ms=NODE_TIMEOUT_MS) if in_group else None
+        self.group: Group | None = shop.form_group(timeout_ms=self.node_timeout_ms) if in_group else None
         self.node: Server = self.group.master() if self.group else shop.serve()
         if isinstance(self.table, SqliteTable):
             self.twin_path = os.path.join(shop.fixture.folder, "twin.db")
@@ -215,25 +216,33 @@ class ShopTrial:
             self.counts["stored requests"] += is_stored
         for statement in [*self.statements, "COMMIT"]:
             self.twin.run(statement)
-        for table, order in TABLES.items():
-            ours, twins = (each.run(f"SELECT * FROM {table} ORDER BY {order}") for each in (self.primary, self.twin))
+        self.compare_tables(TABLES)
+
+    def compare_tables(self, tables: Iterable[str]) -> None:
+        """Afterwards both databases have no orders and no audit."""
+        for table in tables:
+            query = f"SELECT * FROM {table} ORDER BY {TABLES[table]}"
+            ours, twins = self.primary.run(query), self.twin.run(query)
             assert ours == twins, (f"the tables `{table}` differ. Only Cobnut's has {Counts(ours) - Counts(twins)}, "
                                    f"and only the twin's {Counts(twins) - Counts(ours)}")
         for session, table in itertools.product((self.primary, self.twin), ("o", "audit")):
             session.run(f"DELETE FROM {table}")
 
+    def play(self, event: Callable[[], None]) -> None:
+        self.sales, self.statements, self.may_lose_sales = [], [], False
+        with self.under_load():
+            self.await_orders()
+            event()
+            self.find_master()
+            self.await_orders()
+        self.shop.await_health(self.node)
+        self.compare()
+
     def run(self, events: list[Callable[[], None]], count: int) -> Counts:
         laps = (event for _ in itertools.count() for event in self.dice.sample(events, len(events)))
         for number, event in enumerate(itertools.islice(laps, count)):
-            self.sales, self.statements, self.may_lose_sales = [], [], False
             try:
-                with self.under_load():
-                    self.await_orders()
-                    event()
-                    self.find_master()
-                    self.await_orders()
-                self.shop.await_health(self.node)
-                self.compare()
+                self.play(event)
                 assert not any(store["lost-commits"] for store in self.shop.stores(self.node))
             except AssertionError as error:
                 raise AssertionError(f"event {number}, {event.__name__}: {error}") from error
