@@ -22,6 +22,7 @@ namespace cobnut::store {
 namespace {
 
 constexpr int64_t kOpenEveryMs = 1000;
+constexpr int64_t kFirstStreamMostMs = 5000;  // half of what a request waits at a shut gate
 constexpr int64_t kPingEveryMs = 1000, kPingsPerBound = 4;
 constexpr int64_t kFollowerSleepMs = 50;
 constexpr int64_t kStalledSleepMs = 10;  // the sleep while the follower may not change keys
@@ -153,6 +154,7 @@ bool StoreFollower::round() {
     if (store_.mirror != nullptr) store_.mirror->set_has_stream(false);
     shown_as_of_ms_.store(kNone);
     next_open_ms_ = 0;
+    first_stream_by_ms_ = kNone;
     want_reset("this node has begun to serve the map");
   }
   const int64_t max_stale_ms = store_.freshness.max_stale_ms.load();
@@ -160,6 +162,7 @@ bool StoreFollower::round() {
     want_reset("max-stale has changed");
 
   const bool leads = server_.leads(monotonic_clock_ms()) || context_.awaits_slots();
+  if (leads && awaits_first_stream()) return false;
   if (leads && reset_cause_.empty() && drops_.empty() && !awaits_mirror()) read_stream();
   if (leads && reset_cause_.empty() && drop_keys()) extend_freshness();
   look_for_reset();
@@ -192,6 +195,21 @@ void StoreFollower::sleep(bool is_stalled) {
 }
 
 // ---- the stream
+
+// A stream begins with a reset, which would discard all that clients have loaded before it. So a
+// role's own reset waits until its first stream has begun or failed (F3). A mirror keeps its keys
+// in a reset, and may have an age to serve at once.
+bool StoreFollower::awaits_first_stream() {
+  const int64_t now_ms = monotonic_clock_ms();
+  if (first_stream_by_ms_ == kNone)
+    first_stream_by_ms_ = now_ms + std::min(store_.tuning.timeout_ms.load(), kFirstStreamMostMs);
+  if (now_ms >= first_stream_by_ms_ || store_.mirror != nullptr) return false;
+  tend_stream();
+  read_stream();
+  if (stream_.is_open() && !stream_.has_begun()) return true;
+  first_stream_by_ms_ = now_ms;
+  return false;
+}
 
 void StoreFollower::tend_stream() {
   const int64_t now_ms = monotonic_clock_ms();

@@ -88,6 +88,7 @@ class StoreFollower {
   bool awaits_mirror() const;
   void sleep(bool is_stalled);
 
+  bool awaits_first_stream();
   void tend_stream();
   void read_stream();
   void note_change(Bytes row_key, int64_t now_ms);
@@ -135,7 +136,8 @@ class StoreFollower {
   uint64_t role_epoch_ = UINT64_MAX;
   int64_t max_stale_ms_ = 0;
   int64_t next_open_ms_ = 0, next_ping_ms_ = 0, pinged_ms_ = 0;
-  std::vector<SignalPointer> syncs_;  // These MAP.SYNC calls wait for the next PONG.
+  int64_t first_stream_by_ms_ = kNone;  // A role waits for its first stream until then.
+  std::vector<SignalPointer> syncs_;    // These MAP.SYNC calls wait for the next PONG.
   bool has_pong_ = false;       // A PONG has come, and counts once the drops before it are done.
   int64_t confirmed_ms_ = 0;    // The store has reported all commits from before this time.
   Bytes reset_cause_;           // why a reset is due, or empty. The map is not served meanwhile.

@@ -1,6 +1,9 @@
 """Restarts, replicas, failovers and slot migrations."""
+import threading
+
 from tests.harness import until
-from tests.harness.fixtures.follow import FOLLOW, SYNC, FollowFixture, ScriptedStore
+from tests.harness.fixtures.databases import Words
+from tests.harness.fixtures.follow import FOLLOW, SYNC, FollowFixture, ScriptedStore, commits
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import MAP, StoreNode, follow as replica_of, group_with_backup
 from tests.harness.marks import smoke
@@ -45,6 +48,40 @@ def test_replicas(fixture: FollowFixture) -> None:
     near.await_empty()
     master.await_store(following=0)
     replica.await_store(following=1)
+
+
+def test_one_reset_for_each_role(fixture: FollowFixture) -> None:
+    """F3: what the first clients of a start or of a successor have loaded outlasts the beginning of the stream"""
+    def check(node: StoreNode) -> None:
+        near, watcher = fixture.near_cache(node, "m:a"), fixture.watcher(node, "m:b")
+        script(fixture.connect(node), SYNC)
+        assert node.store()["resets"] == 1, node.store()
+        assert near.kept() == ["m:a"] and commits(watcher)
+
+    store = fixture.scripted(a=1, b=1)
+    master, _ = fixture.serve(store, FOLLOW)
+    check(master)
+    replica = replica_of(fixture, master)
+    master.order("FAILOVER")
+    until("the replica leads", lambda: replica.info("replication")["role"] == "master")
+    check(replica)
+    assert store.loaded() == ["a", "b"] * 2
+
+
+def test_late_first_stream(fixture: FollowFixture) -> None:
+    """F3: after store-timeout the map is served without its first stream, which then resets it"""
+    def hold_stream(words: Words) -> None:
+        if words[0] == b"HELLO":
+            may_begin.wait()
+
+    store, may_begin = fixture.scripted(a=1), threading.Event()
+    store.intercept = hold_stream
+    node, client = fixture.serve(store, f"{FOLLOW} store-timeout 200ms")
+    until("the map is served", lambda: client.text("GET m:a") == "1")
+    store.put({"a": 2})
+    may_begin.set()
+    node.await_store(following=1, resets=2)
+    until("the map shows the change", lambda: client.text("GET m:a") == "2")
 
 
 def test_backups(fixture: FollowFixture) -> None:
