@@ -1,17 +1,22 @@
 """A node that takes over pending writes keeps their order, also against the writes that it gets itself."""
 from __future__ import annotations
 
+import copy
 from collections.abc import Callable
+from typing import cast
 
 from tests.harness import until
 from tests.harness.fixtures.databases import BAD, AnyTable, PostgresTable
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import BEHIND, MAP, StoreFixture, StoreNode, follow, map_of, with_each
 from tests.harness.marks import long
-from tests.harness.requests import lines, run
+from tests.harness.migrations.one_slot import TAG, atomically, key_by_key, open_slot
+from tests.harness.requests import lines, run, script
+from tests.harness.resp import is_error
 
 from .chain import Chain
-from .order import REQUEST_FORMS, serve_lines, with_each_sql
+from .order import REQUEST_FORMS, chain_with_lines, with_each_sql
+from .shop import flags_of
 from .upgrades import released
 from .whole_requests import BALANCED
 
@@ -52,7 +57,7 @@ def check_prices(chain: Chain, take_over: Takeover) -> None:
 @with_each_sql
 def test_prices_after_restart(fixture: StoreFixture, table: AnyTable) -> None:
     """after kill -9, also with a compaction, a trigger copies the value that was current at its pending write"""
-    chain = serve_lines(fixture, table, BEHIND, *DURABLE)
+    chain = chain_with_lines(fixture, table).serve(BEHIND, *DURABLE)
     check_prices(chain, lambda: restart(chain.node))
     check_prices(chain, lambda: compact_and_restart(chain.node))
 
@@ -60,7 +65,7 @@ def test_prices_after_restart(fixture: StoreFixture, table: AnyTable) -> None:
 @with_each_sql
 def test_prices_after_failover(fixture: StoreFixture, table: AnyTable) -> None:
     """so it does after FAILOVER, whether a full sync or the stream has brought the write"""
-    chain = serve_lines(fixture, table, BEHIND)
+    chain = chain_with_lines(fixture, table).serve(BEHIND)
     first = chain.node
     check_prices(chain, lambda: fail_over(first, follow(fixture, first)))
     check_prices(chain, lambda: fail_over(chain.node, first))
@@ -74,7 +79,7 @@ def test_prices_after_upgrade(fixture: StoreFixture, table: AnyTable) -> None:
         chain.node.program = fixture.binary
         return restart(chain.node)
 
-    chain = serve_lines(fixture, table, BEHIND, *DURABLE)
+    chain = chain_with_lines(fixture, table).serve(BEHIND, *DURABLE)
     first = chain.node
     for take_over in (upgrade, lambda: fail_over(first, follow(fixture, first))):
         chain.hold("a", "line")
@@ -122,3 +127,76 @@ def test_requests_after_restart(fixture: StoreFixture, table: PostgresTable) -> 
             node.compact()
     restart(node).await_store(set_aside=2)
     until("all bookings are stored", lambda: table.sql("SELECT count(*) FROM bookings") == ["40"])
+
+
+# ---- slot migrations
+
+def chains_in_cluster(fixture: StoreFixture, table: AnyTable) -> tuple[Chain, Chain]:
+    """The source holds a price and a line, and the target sends at once."""
+    source = chain_with_lines(fixture, table, TAG)
+    target = copy.copy(source)
+    fixture.flags += flags_of(source.maps())
+    for chain, node in zip((source, target), fixture.cluster([{}, {}])):
+        chain.use(cast(StoreNode, node))
+    source.await_health()
+    source.hold("a", "line")
+    source.write("HSET a:1 n 20; SET line:1 x")
+    return source, target
+
+
+def write_in_open_slot(source: Chain, target: Chain, *words: object) -> None:
+    reply = source.client.call(*words)
+    if is_error(reply, "ASK"):
+        reply = target.client.call_all([("ASKING",), words])[1]
+    assert not is_error(reply), (words, reply)
+
+
+def send_in_turn(*chains: Chain) -> None:
+    for chain in chains:
+        chain.delay("1ms", "a", "line")
+        chain.await_sent()
+
+
+@with_each_sql
+def test_prices_in_open_slot(fixture: StoreFixture, table: AnyTable) -> None:
+    """while a slot migrates key by key, neither of its two nodes overtakes the pending writes of the other"""
+    source, target = chains_in_cluster(fixture, table)
+    source.client.expect(f"EXISTS {TAG}a:2", "1")
+    open_slot(source.node, target.node)
+    write_in_open_slot(source, target, "SET", f"{TAG}line:2", "x")
+    send_in_turn(target, source)
+    target.hold("a", "line")
+    write_in_open_slot(source, target, "SET", f"{TAG}line:3", "x")
+    write_in_open_slot(source, target, "HSET", f"{TAG}a:1", "n", 30)
+    write_in_open_slot(source, target, "EVAL", "return redis.call('HINCRBY', KEYS[1], 'n', 1)", 1, f"{TAG}a:2")
+    send_in_turn(source, target)
+    key_by_key(fixture, source.node, target.node)
+    target.expect("SELECT id, price FROM line", "1|20", "2|20", "3|20")
+    target.expect("SELECT n FROM a", "30", "11")
+
+
+@with_each("sqlite")
+def test_open_slot_in_outage(fixture: StoreFixture, table: AnyTable) -> None:
+    """while the source of an open slot cannot send its writes, it serves reads, and refuses writes without a trace"""
+    source, target = chains_in_cluster(fixture, table)
+    source.client.ok(*(f"MAP.SET {source.name(name)} store-timeout 50ms" for name in ("a", "line")))
+    with table.slow():
+        open_slot(source.node, target.node)
+        script(source.client, f"""
+            SET {TAG}line:2 x -> STORE the store has to catch up*
+            HSET {TAG}a:1 n 30 -> STORE the store has to catch up*
+            HGET {TAG}a:1 n -> 20
+            GET {TAG}line:2 -> ASK *
+            SET {TAG}other x -> ASK *""")
+    send_in_turn(source)
+    source.expect("SELECT line.id, price, n FROM line, a WHERE a.id = 1", "1|20|20")
+
+
+@with_each_sql
+def test_prices_after_atomic_migration(fixture: StoreFixture, table: AnyTable) -> None:
+    """the first write at the target of an atomic migration follows the pending writes of its source"""
+    source, target = chains_in_cluster(fixture, table)
+    atomically(fixture, source.node, target.node)
+    target.write("HSET a:1 n 30; SET line:2 x; HSET a:1 n 40")
+    send_in_turn(target, source)
+    target.expect("SELECT id, price FROM line", "1|20", "2|30")

@@ -157,9 +157,9 @@ def test_through_after_cascade(fixture: StoreFixture, table: AnyTable) -> None:
     chain.expect("SELECT id, p FROM c", "2|2", "5|3", "6|3")
 
 
-def serve_lines(fixture: StoreFixture, table: AnyTable, mode: str, *flags: object) -> Chain:
+def chain_with_lines(fixture: StoreFixture, table: AnyTable, tag: str = "") -> Chain:
     """A trigger copies the counter of a:1 into each new row of `line`."""
-    chain, price = Chain(fixture, table), "(SELECT n FROM a WHERE id = 1)"
+    chain, price = Chain(fixture, table, tag), "(SELECT n FROM a WHERE id = 1)"
     table.sql("CREATE TABLE line (id integer PRIMARY KEY, v text, price integer)")
     if isinstance(table, SqliteTable):
         table.connection.execute(
@@ -171,7 +171,7 @@ def serve_lines(fixture: StoreFixture, table: AnyTable, mode: str, *flags: objec
                   "RETURN NEW; END $$;"
                   "CREATE TRIGGER copy BEFORE INSERT ON line FOR EACH ROW EXECUTE FUNCTION copy_price()")
     chain.columns["line"] = "id,v"
-    return chain.serve(mode, *flags)
+    return chain
 
 
 PRICES = "SET line:1 x; HSET a:1 n 20; SET line:2 x; HINCRBY a:1 n 10; SET line:3 x; HSET a:1 n 40"
@@ -180,7 +180,7 @@ PRICES = "SET line:1 x; HSET a:1 n 20; SET line:2 x; HINCRBY a:1 n 10; SET line:
 @with_each_sql
 def test_trigger_behind(fixture: StoreFixture, table: AnyTable) -> None:
     """a trigger copies the value that was current at its write, whether its own map is due first or last"""
-    chain = serve_lines(fixture, table, BEHIND)
+    chain = chain_with_lines(fixture, table).serve(BEHIND)
     for order in (["line", "a"], ["a", "line"]):
         table.sql("DELETE FROM line")
         chain.reset()
@@ -194,7 +194,7 @@ def test_trigger_behind(fixture: StoreFixture, table: AnyTable) -> None:
 @with_each_sql
 def test_trigger_through(fixture: StoreFixture, table: AnyTable) -> None:
     """within a transaction or script, a trigger copies the value that was current at its write"""
-    chain = serve_lines(fixture, table, THROUGH)
+    chain = chain_with_lines(fixture, table).serve(THROUGH)
     for form in REQUEST_FORMS:
         table.sql("DELETE FROM line")
         chain.reset()

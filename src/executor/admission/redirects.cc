@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "executor/admission/request_keys.h"
+#include "executor/stores/open_slots.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_cursor.h"
 #include "server_state/cluster_errors.h"
@@ -57,11 +58,15 @@ Presence presence_of(const AdmissionRequest& attempt) {
     if (attempt.keys->held() != nullptr &&
         !attempt.keys->holds(attempt.keys->shard_index(key.position)))
       return;
-    // A key whose change the store lacks stays here until that is sent.
-    const bool is_unsent = attempt.server.shards.of(key.position).outbox.find(key.bytes) != nullptr;
+    // A key whose change the store lacks stays here until that is sent. So does a write that must
+    // follow the changes of other keys.
+    const Store* const store = attempt.server.stores.of_key(0, key.bytes);
+    const bool is_unsent =
+        attempt.server.shards.of(key.position).outbox.find(key.bytes) != nullptr ||
+        (store != nullptr && access.writes() && !attempt.client.never_waits &&
+         speaks_for_client(access.spec) && awaits_writes_of_source(attempt.server, *store, key));
     (attempt.keys->look(key) != nullptr || is_unsent ? presence.has_some : presence.lacks_some) =
         true;
-    const Store* const store = attempt.server.stores.of_key(0, key.bytes);
     presence.has_rows |= store != nullptr && store->writes();
     if (!first) first = key.bytes;
     presence.names_several |= *first != key.bytes;

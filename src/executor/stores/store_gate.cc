@@ -10,6 +10,7 @@
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
+#include "executor/stores/open_slots.h"
 #include "executor/stores/refused_requests.h"
 #include "executor/stores/write_basis.h"
 #include "keyspace/read_context.h"
@@ -43,6 +44,23 @@ class StoreAsSource final : public ValueSource {
   const Key key_;
   const bool lends_;
 };
+
+// Makes the request try again when it can get ASK (O32). Returns an error after store-timeout.
+std::string send_write_to_target(Server& server, const Store& store, const Key& key,
+                                 FetchGate& gate) {
+  SignalPointer retry;
+  if (Store* const behind = store_behind_slot(server, store, key)) {
+    behind->progress.is_awaited.store(true);
+    retry = behind->next_change();
+  } else {
+    invalidate_key(server, key);
+    retry = std::make_shared<Signal>();
+    retry->fire();
+  }
+  const int64_t now_ms = server.shards.of(key.position).keyspace.clock_ms();
+  const bool waits = gate.wait_for(std::move(retry), store.tuning.timeout_ms.load(), now_ms);
+  return waits ? std::string() : std::string(err::kStoreDrains);
+}
 
 }  // namespace
 
@@ -156,6 +174,8 @@ void StoreGate::look_at(const KeyAccess& access) {
   if (is_replica && store->source.follows) return refuse_on_replica(key);
   if (!is_replica && is_shut(*store, key)) return wait_until_open(*store);
   if (store->writes() && access.writes()) {
+    if (!is_inner_ && is_write_for_target(server_, *store, key))
+      return refuse(looks_ahead_ ? "" : send_write_to_target(server_, *store, key, fetches_));
     refuse(is_replica ? std::string(err::kStoreOnReplica) : writes_.check(*store, access, now_ms_));
     if (!store->source.inserts) needed_rows_.add(access);
   }
