@@ -275,6 +275,8 @@ def test_beside_publication(fixture: StoreFixture, table: PostgresTable) -> None
     table.sql("CREATE PUBLICATION cobnut FOR ALL TABLES")
     shop = Shop(fixture, table, f"{BEHIND} follow yes")
     node = shop.serve()
+    for name in shop.maps:
+        node.order("MAP.SYNC", name)  # A stream that takes over 5 s to begin brings a reset of its own.
     resets = [store["resets"] for store in shop.stores(node)]
     with shop.at_commits("lose answer"):
         run(fixture.connect(node), order(1, TAKE_BACK))

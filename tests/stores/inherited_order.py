@@ -176,6 +176,19 @@ def test_prices_in_open_slot(fixture: StoreFixture, table: AnyTable) -> None:
 
 
 @with_each("sqlite")
+def test_requests_in_open_slot(fixture: StoreFixture, table: AnyTable) -> None:
+    """a transaction and a pipeline also get ASK for keys in memory, once the source has sent its writes"""
+    source, _ = chains = chains_in_cluster(fixture, table)
+    source.client.expect(f"EXISTS {TAG}b:1 {TAG}b:2 {TAG}b:3", "3")
+    open_slot(*(chain.node for chain in chains))
+    *_, of_exec, first, second = source.client.call_all(
+        lines(f"MULTI; HSET {TAG}a:1 n 30; HSET {TAG}b:1 n 1; EXEC; HSET {TAG}b:2 n 1; DEL {TAG}b:3"))
+    assert all(is_error(reply, "ASK") for reply in (of_exec, first, second)), (of_exec, first, second)
+    source.expect("SELECT a.n, b.n, price FROM a, b, line WHERE a.id = 1", *["20|10|20"] * 3)
+    assert source.total("outbox-keys") == 0
+
+
+@with_each("sqlite")
 def test_open_slot_in_outage(fixture: StoreFixture, table: AnyTable) -> None:
     """while the source of an open slot cannot send its writes, it serves reads, and refuses writes without a trace"""
     source, target = chains_in_cluster(fixture, table)
