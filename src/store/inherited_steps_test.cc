@@ -10,8 +10,8 @@ namespace {
 constexpr int64_t kHourInMs = 3'600'000;
 
 // The field x of its table is a foreign key, and y is not.
-struct TreeNode : Writing {
-  TreeNode() : Writing(StoreWrite::kBehind, testing::kHashColumns, true) {}
+struct LinkedNode : Writing {
+  LinkedNode() : Writing(StoreWrite::kBehind, testing::kHashColumns, true) {}
 
   void write(Bytes name, const char* field, const char* x, const char* y = "0") {
     change(name, {StoreRow::Kind::kHash, {"x", x, "y", y}}, field);
@@ -32,13 +32,13 @@ struct TreeNode : Writing {
   bool apply(const std::vector<std::string>& record) {
     return apply_outbox_record(server, std::vector<Bytes>(record.begin(), record.end()), nullptr);
   }
-  void copy_from(TreeNode& other, Bytes name) {
+  void copy_from(LinkedNode& other, Bytes name) {
     for (const std::vector<std::string>& record : other.records_of(name)) REQUIRE(apply(record));
   }
 };
 
 // It was a master once, and is now the replica of `master`.
-struct SuccessorNode : TreeNode {
+struct SuccessorNode : LinkedNode {
   SuccessorNode() {
     become_replica();
     run_rounds();
@@ -55,7 +55,7 @@ struct SuccessorNode : TreeNode {
     return database.take_log();
   }
 
-  TreeNode master;
+  LinkedNode master;
 };
 
 }  // namespace
@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(SuccessorNode, "O31: a copy of a replica keeps the steps, afte
   for (const Bytes name : {"m:a", "m:b"}) master.write(name, "x", "1");
   master.write("m:a", "x", "2");
   const std::vector<std::vector<std::string>> records = master.records_of("m:a");
-  TreeNode replica;
+  LinkedNode replica;
   for (auto copied = records.begin(); copied != records.end(); ++copied) {
     REQUIRE(replica.apply(*copied));
     shard_of("m:a").outbox.clear();
