@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/backups/stored_roster.h"
 #include "cluster/failover/link_gaps.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/state/voters.h"
@@ -175,7 +176,8 @@ void Leader::advance(BusContext& bus) {
     return;
   }
   if (copy.term == 0) return;
-  if (!round_ && info.roster != nullptr && info.roster->version == copy.roster->version)
+  const std::shared_ptr<const Roster> in_data = own_roster_in_data(bus);
+  if (!round_ && in_data != nullptr && in_data->version == copy.roster->version)
     round_.emplace(*copy.roster, info.roster_position);
   if (!round_) return;
   tell_witnesses(bus);

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/backups/stored_roster.h"
 #include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
@@ -111,8 +112,7 @@ void OwnCopy::check_data(BusContext& bus) {
   std::erase_if(copy.statuses,
                 [&](const auto& entry) { return !bus.members.find(entry.first.bytes()); });
   if (bus.myself().is_master() && copy.term != 0) return;  // it knows what it has written
-  const std::shared_ptr<const Roster>& in_data = bus.replication.copy.roster;
-  copy.roster = in_data != nullptr && in_data->replica_set == copy.replica_set ? in_data : nullptr;
+  copy.roster = own_roster_in_data(bus);
   if (copy.roster == nullptr && copy.trust != Trust::kNone) lose_trust(bus);
   if (bus.myself().is_master()) return;
   check_snapshot(bus);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/backups/stored_roster.h"
 #include "cluster/failover/link_gaps.h"
 #include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
@@ -197,8 +198,8 @@ void Failover::conclude(BusContext& bus, const NodeIds& unheard) {
   const CopyState& copy = bus.copy;
   const CopyInfo& info = bus.replication.copy;
   if (bus.failover.is_formed()) adopt_member_lists(bus);  // This master may have written a roster.
-  if (info.roster != nullptr && info.roster->version.epoch == copy.term &&
-      info.gate == copy.gate.number)
+  const std::shared_ptr<const Roster> in_data = own_roster_in_data(bus);
+  if (in_data != nullptr && in_data->version.epoch == copy.term && info.gate == copy.gate.number)
     begun_term_ = copy.term;
   const GroupStatus status =
       judge_group(bus, copy.term != 0 && begun_term_ == copy.term && !copy.is_deposed() &&

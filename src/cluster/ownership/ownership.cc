@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/backups/own_replica_set.h"
+#include "cluster/backups/stored_roster.h"
 #include "cluster/ownership/slot_changes.h"
 
 namespace cobnut::cluster {
@@ -132,8 +133,9 @@ void Ownership::read_record(BusContext& bus, Origin origin) {
   if (info.slots == nullptr || info.slots->replica_set != bus.myself().replica_set) return;
   SlotRecord& record = bus.ownership.record = *info.slots;
   bus.ownership.version++;
-  is_current_ = origin != Origin::kSnapshot &&
-                (info.roster == nullptr || info.roster->version.epoch <= record.term);
+  const std::shared_ptr<const Roster> roster = own_roster_in_data(bus);
+  is_current_ =
+      origin != Origin::kSnapshot && (roster == nullptr || roster->version.epoch <= record.term);
   is_from_synced_log_ = origin == Origin::kStart && info.offered == Trust::kAll;
   if (!is_current_ || !bus.settings.keeps(Safeguard::kOpenSlots)) return;
   if (origin != Origin::kPromotion && !bus.copy.is_ruled) return;

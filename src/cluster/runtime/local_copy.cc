@@ -261,7 +261,7 @@ bool LocalCopy::may_follow() const {
 void LocalCopy::begin_stream() {
   const MutexLock lock(mutex_);
   marks_.clear();
-  marked_roster_ = {};
+  marked_roster_.reset();
   kept_ = -1;
 }
 
@@ -269,12 +269,18 @@ void LocalCopy::applied(int64_t offset) {
   const MutexLock lock(mutex_);
   if (!read_records() || !roster_->has_backups()) return;
   const StreamPosition position = replicator_.position();
-  if (std::exchange(marked_roster_, roster_->version) != roster_->version) {
+  const std::shared_ptr<const Roster> before = std::exchange(marked_roster_, roster_);
+  if (before == nullptr || before->version != roster_->version ||
+      before->replica_set != roster_->replica_set) {
     roster_position_ = position;
     if (server_.aof.on.load()) server_.aof.log->sync_soon();
   }
-  if (marks_.size() == kMarksMax) marks_.pop_back();  // the new mark covers the dropped one
-  marks_.push_back({offset, position, roster_position_, marked_roster_.epoch});
+  // The new mark covers the dropped ones. Data from another group or cluster bring its roster
+  // along, and the gate may never reach that epoch.
+  const uint64_t epoch = roster_->version.epoch;
+  while (!marks_.empty() && (marks_.size() == kMarksMax || marks_.back().roster_epoch > epoch))
+    marks_.pop_back();
+  marks_.push_back({offset, position, roster_position_, epoch});
 }
 
 replication::CopyReport LocalCopy::report() {

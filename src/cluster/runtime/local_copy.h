@@ -164,7 +164,7 @@ class LocalCopy final : public replication::BackupHooks {
 
   // -- used on a replica
   std::deque<Mark> marks_ GUARDED_BY(mutex_);  // applied, and not acknowledged yet
-  RosterVersion marked_roster_ GUARDED_BY(mutex_);
+  std::shared_ptr<const Roster> marked_roster_ GUARDED_BY(mutex_);
   StreamPosition roster_position_ GUARDED_BY(mutex_) = 0;
   int64_t kept_ GUARDED_BY(mutex_) = -1;
 };
