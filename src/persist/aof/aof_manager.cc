@@ -107,8 +107,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
   };
   const std::string newer = newer_redis_file(options, **directory);
   const bool was_turned_off = read_off_mark(directory_of(options)).last != 0;
-  if ((*directory)->free_bytes() < std::max(options.min_free_disk, kShortDiskBytes))
-    cut_unfinished_copies(**directory);
+  cut_unfinished_copies(**directory, std::max(options.min_free_disk, kShortDiskBytes));
   auto begun = load_log(server_, directory_of(options),
                         {.read = how, .then = then, .tail = inherited_tail_.get()});
   RETURN_IF_ERROR(begun);
@@ -144,6 +143,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
                          .from = begun.from,
                          .marks = begun.marks,
                          .log_id = begun.log_id};
+  writer_.drain_room().add_all();
   Status writes = write_from(first, std::move(directory), begun.has_damage);
   RETURN_IF_ERROR(writes);
   compactor_.resume_after(begun.live_bytes, begun.has_locations);
@@ -317,16 +317,21 @@ void AofManager::end() { writer_.end(); }
 void AofManager::keep_locations(bool keeps) {
   DEBUG_ASSERT(server_.shards.are_all_held());  // A1, E2
   for (Shard* shard : server_.shards) shard->keyspace.keep_locations(keeps);
+  writer_.drain_room().clear();
 }
 
 void AofManager::appended(const Effects& effects, uint32_t serial) {
   for (Shard* shard : effects.shards())
     shard->keyspace.locations().note_file(LogLocation::Area::kStream, serial);
   compactor_.walk().note_changes(effects);
+  bool may_change_collection = false;
   for (const Effects::Change& change : effects.changes()) {
+    if (change.event == Event::kSet) continue;
+    may_change_collection = true;
     if (change.whole == Effects::Change::Whole::kSwapped)
       compactor_.walk().swap_databases(serial, change.db, change.other_db);
   }
+  if (may_change_collection) writer_.drain_room().follow(effects);
   if (effects.moved_in().empty()) return;
   for (const Effects::Moved& moved : effects.moved_in())
     compactor_.walk().note_moved_in(moved.db, moved.key);

@@ -8,14 +8,15 @@ from tests.harness import Runner, Suite
 from tests.harness.fixtures.log import LogFixture
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import (crashes, faults, full_disk_steps, full_disks, full_members, full_replicas, histories, huge_keys, layouts,
-               maps_and_stores, operations, parts, pieces, queues, releases, replicas, side_data, steps, without_log)
+from . import (crashes, drains, faults, full_disk_steps, full_disks, full_members, full_replicas, histories, huge_keys,
+               layouts, maps_and_stores, operations, parts, pieces, queues, releases, replicas, side_data, steps,
+               without_log)
 
 CRASHES = [crashes.kills, crashes.power_cuts, crashes.torn_writes]
 SCENARIOS = (named([histories.random_history, *CRASHES, full_disks.queue_meets_full_disk]) |
              tests_in(histories, faults, operations, replicas, maps_and_stores, parts, queues, side_data, layouts,
                       releases, full_disks, full_replicas, full_members, without_log, pieces, huge_keys, steps,
-                      full_disk_steps))
+                      full_disk_steps, drains))
 HISTORIES_FOR_RECORDING = 30
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 3 --samples 25 --full-disks 5", seconds=100)
 

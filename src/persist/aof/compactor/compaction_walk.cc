@@ -33,8 +33,8 @@ void swap_names(std::set<std::pair<int, std::string>>& names, int a, int b) {
 
 }  // namespace
 
-CompactionWalk::CompactionWalk(Server& server, LogStream& stream)
-    : server_(server), stream_(stream) {}
+CompactionWalk::CompactionWalk(Server& server, LogStream& stream, DrainRoom& drain_room)
+    : server_(server), stream_(stream), drain_room_(drain_room) {}
 CompactionWalk::~CompactionWalk() = default;
 
 // ---- while all shards are held
@@ -130,6 +130,7 @@ void CompactionWalk::begin_shard(size_t index, const Plan& plan) {
   cursors_.assign(at_from_.size(), Position{home().first_slot()} << kHashBits);
   waiting_.clear();
   partial_copy_.reset();
+  drain_room_.recount(index);
   for (auto& [number, parts] : shards_[index].parted) parts.is_seen = false;
   if (plan.live_records != nullptr)
     plan.live_records->begin_shard(static_cast<uint16_t>(index), home().locations());
@@ -277,6 +278,7 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
     entry.set_location({});
     return Area::kNone;
   }
+  drain_room_.add_if_large(shard_, db, entry);
   const LogLocation location = entry.location();
   if (is_at_moved_keys_) return location ? Area::kNone : Area::kStream;
   using enum LiveRecords::Fate;

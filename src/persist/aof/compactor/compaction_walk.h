@@ -49,6 +49,7 @@
 #include "persist/aof/compactor/live_records.h"
 #include "persist/aof/compactor/value_parts.h"
 #include "persist/aof/files/swap_history.h"
+#include "persist/aof/writer/drain_room.h"
 #include "persist/aof/writer/log_stream.h"
 #include "server_state/server.h"
 
@@ -75,7 +76,7 @@ class CompactionWalk {
     uint64_t unplaced = 0;  // a survey: the part of `living` that the compaction after it must copy
   };
 
-  CompactionWalk(Server& server, LogStream& stream);
+  CompactionWalk(Server& server, LogStream& stream, DrainRoom& drain_room);
   ~CompactionWalk();
 
   // -- REQUIRES: all shards are held
@@ -160,6 +161,7 @@ class CompactionWalk {
 
   Server& server_;
   LogStream& stream_;
+  DrainRoom& drain_room_;  // Each walk renews it, since some keys come and go without records.
   std::vector<ShardState> shards_;
   SwapHistory swaps_;
   std::vector<uint16_t> at_from_;  // By today's database: the one that its table had at `from`.

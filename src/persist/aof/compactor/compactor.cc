@@ -158,7 +158,10 @@ void Compactor::note_obstacle(const std::string& obstacle) {
   MutexLock lock(mutex_);
   obstacle_ = obstacle;
   lock.unlock();
-  if (!obstacle.empty() && !stopped()) worker_.wait_for(kRetryAfter);
+  if (obstacle.empty() || stopped()) return;
+  // A client must be able to delete the key.
+  if (writer_.holds_for_drain()) writer_.give_up_hold(server_.aof.holds_since_ms.load());
+  worker_.wait_for(kRetryAfter);
 }
 
 void Compactor::note_outcome(Outcome outcome, uint64_t request) {

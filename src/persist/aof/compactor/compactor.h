@@ -36,6 +36,8 @@
 //       reserve on a small disk gets small files. Steps go only as far as they gain room in the
 //       end.
 //   G12  If the reserve stops a snapshot, the rounds of G9 run although the disk is not low.
+//   G13  A compaction may use the room that is kept for pops only if a copy of all large
+//       collections fits. Otherwise it could run out of room, and leave too little for the pops.
 #pragma once
 
 #include <atomic>
@@ -206,7 +208,7 @@ class Compactor {
   LogStream& stream_;
   LogWriter& writer_;
   const std::function<void()> on_end_;
-  CompactionWalk walk_{server_, stream_};
+  CompactionWalk walk_{server_, stream_, writer_.drain_room()};
 
   // the compactor's thread
   uint64_t incarnation_ = 0;  // the writer's, when the walk began
@@ -218,6 +220,7 @@ class Compactor {
   bool may_keep_ = true;            // G6
   int64_t previous_began_ms_ = 0;   // monotonic
   bool is_disk_low_ = false;        // when the compaction began, or met the reserve
+  bool spares_pops_ = false;        // G13
   uint64_t kept_free_ = 0;          // bytes that it leaves if it uses the reserve
   uint64_t needed_ = 0;             // the least room that lets it get on, in bytes
   uint64_t logged_needed_ = 0;      // the same, as the server log has last shown it

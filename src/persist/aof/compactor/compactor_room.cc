@@ -1,4 +1,4 @@
-// The compactor on a disk that is short of space (G8 to G12 in compactor.h).
+// The compactor on a disk that is short of space (G8 to G13 in compactor.h).
 #include <algorithm>
 #include <utility>
 
@@ -43,7 +43,9 @@ uint64_t Compactor::estimate_living() const {
 // G8. `reserves`: the disk counts as low with less than so many reserves free.
 void Compactor::decide_on_reserve(uint64_t reserves) {
   const DiskReading disk = writer_.read_disk();
-  is_disk_low_ = disk.free < reserves * disk.reserve();
+  is_disk_low_ = disk.free < reserves * disk.reserve() + disk.drain_reserve();
+  const uint64_t usable = above(disk.free + disk.drain.copied, disk.floor());
+  spares_pops_ = disk.drain.pops <= usable && usable < room_needed_for(disk.drain.copy);
   began_entry_bytes_ = entry_bytes(server_);
   kept_free_ = std::min(disk.floor() * 3 / 2, disk.free / 2);
 }
@@ -52,7 +54,8 @@ uint64_t Compactor::room() const {
   const uint64_t waiting = writer_.waiting();  // first, so that no byte is missed
   const DiskReading disk = writer_.read_disk();
   const bool uses_reserve = is_disk_low_ || is_awaited_.load() || server_.aof.failed.load();
-  return above(disk.free, waiting + (uses_reserve ? kept_free_ : disk.reserve()));
+  const uint64_t for_pops = spares_pops_ ? disk.floor() + disk.drain.pops : 0;
+  return above(disk.free, waiting + std::max(uses_reserve ? kept_free_ : disk.reserve(), for_pops));
 }
 
 bool Compactor::has_room_for(uint64_t copies) {
@@ -128,10 +131,9 @@ Compactor::RoomPlan Compactor::plan_within(uint64_t room, const Survey& seen,
   const uint64_t garbage = above(files.inventory.bytes(), seen.living);
   const uint64_t tolerated = reclaims ? seen.living / 16 : room_for_garbage(seen.living);
   uint64_t excess = above(garbage, tolerated);
-  if (is_disk_low_) {
-    const DiskReading disk = writer_.last_disk_reading();
-    excess = std::max(excess, above(2 * disk.reserve(), disk.free));
-  }
+  const DiskReading disk = writer_.last_disk_reading();
+  if (is_disk_low_)
+    excess = std::max(excess, above(2 * disk.reserve() + disk.drain_reserve(), disk.free));
   const uint64_t copies_max = above(room, kOverheadBytes) / 9 * 8;  // as room_needed_for()
   plan.chosen = choose_files(older, excess, stream_.file_bytes(), above(copies_max, plan.copies));
   uint64_t freed = 0;
@@ -141,8 +143,11 @@ Compactor::RoomPlan Compactor::plan_within(uint64_t room, const Survey& seen,
     plan.copies += file.cost;
   }
 
-  const uint64_t gain_min = std::max(kGainBytesMin, is_disk_low_ ? 0 : seen.living / 32);
-  const bool pays = !reclaims || above(freed, plan.copies) >= gain_min;
+  // A large collection is not copied for a few pops. But pops that wait get a copy in any case,
+  // because its estimate may be far too high.
+  const uint64_t effort = is_disk_low_ ? std::min(plan.copies, disk.drain_reserve()) : seen.living;
+  const bool pays = !reclaims || writer_.holds_for_drain() ||
+                    above(freed, plan.copies) >= std::max(kGainBytesMin, effort / 32);
   if (pays && room >= room_needed_for(plan.copies)) return plan;
   const bool has_garbage = garbage > tolerated + kGainBytesMin;
   plan.refusal = pays || has_garbage ? Outcome::kNoRoom : Outcome::kNothingToFree;

@@ -70,8 +70,13 @@ class Compactor::Pace {
         planned_(planned),
         began_ms_(monotonic_clock_ms()),
         appended_(compactor.stream_.appended()),
-        log_bytes_(compactor.server_.aof.bytes.load() + compactor.writer_.waiting()) {}
-  ~Pace() { compactor_.writer_.set_late_compaction(false); }
+        log_bytes_(compactor.server_.aof.bytes.load() + compactor.writer_.waiting()) {
+    if (planned) compactor.writer_.drain_room().begin_copies(*planned);
+  }
+  ~Pace() {
+    compactor_.writer_.set_late_compaction(false);
+    compactor_.writer_.drain_room().end_copies();
+  }
   Pace(const Pace&) = delete;
   Pace& operator=(const Pace&) = delete;
 
@@ -114,6 +119,9 @@ class Compactor::Pace {
     if (compactor_.room() > rest + margin) return;
     // A large frame takes space while it is written, and counts as waiting until its last byte.
     await_appended_frames();
+    // G8. Beside large collections, the disk becomes low before the compaction lacks room.
+    if (!compactor_.is_disk_low_ && compactor_.writer_.read_disk().drain_reserve() > 0)
+      compactor_.decide_on_reserve(1);
     if (compactor_.room() <= margin && goes_on()) follow_clients_into_reserve(margin);
     is_out_of_room_ |= compactor_.room() <= rest + margin;
   }

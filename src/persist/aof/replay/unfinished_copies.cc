@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <optional>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/numbers.h"
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/files/log_newest.h"
 #include "persist/aof/reader/log_reader.h"
@@ -18,6 +20,8 @@ namespace {
 
 // Less is no compaction, but perhaps a checkpoint or the mark of a graceful stop.
 constexpr uint64_t kUnfinishedBytesMin = 64 << 10;
+// Large collections may need all the free space for their pops, but can do without this part (W15).
+constexpr uint64_t kHarmlessPartOfRoom = 64;
 
 // The offset after the last frame that a start needs. Nothing: the file is damaged.
 std::optional<uint64_t> needed_bytes_of(const LogReader& log, const StoredFile& file) {
@@ -55,7 +59,7 @@ int cut_log_after(const LogDirectory& directory, const LogReader& log, size_t la
 
 }  // namespace
 
-void cut_unfinished_copies(const LogDirectory& directory) {
+void cut_unfinished_copies(const LogDirectory& directory, uint64_t reserve) {
   auto opened = LogReader::open(directory.path(), {});
   if (!opened.ok()) return;
   const LogReader& log = **opened;
@@ -77,7 +81,8 @@ void cut_unfinished_copies(const LogDirectory& directory) {
   if (needed == FileHeader::kBytes && last == 0 && log.from() != 0) return;
   if (is_shared_file(log.path_of(files[last].number))) needed = files[last].bytes;
   freed += files[last].bytes - needed;
-  if (freed < kUnfinishedBytesMin) return;
+  const uint64_t room = beyond(directory.free_bytes(), reserve);
+  if (freed < std::max(kUnfinishedBytesMin, room / kHarmlessPartOfRoom)) return;
   if (const int error = cut_log_after(directory, log, last, needed); error != 0) {
     log::warning("aof", "cannot remove the copies of an unfinished compaction: %s",
                  strerror(error));

@@ -9,7 +9,8 @@ namespace cobnut::aof {
 
 // Removes all frames after the last change or the end of the last compaction. It leaves a damaged
 // log as it is. After an error or a crash, the log is valid, and some of the copies remain.
+// It keeps copies that are small beside the free space above `reserve` bytes.
 // REQUIRES: the log is not loaded yet.
-void cut_unfinished_copies(const LogDirectory& directory);
+void cut_unfinished_copies(const LogDirectory& directory, uint64_t reserve);
 
 }  // namespace cobnut::aof

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/disk_reserve.h"
+#include "base/numbers.h"
 #include "persist/aof/files/log_files.h"
 
 namespace cobnut::aof {
@@ -20,11 +21,31 @@ constexpr uint64_t kBallastPartOfDisk = 16;  // on a smaller disk
 constexpr uint64_t kStatBlockBytes = 512;
 constexpr uint64_t kWaitingBytesMin = 64 << 10;
 
-uint64_t beyond(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, limit); }
+// A compaction that runs out of room would not give its copies back.
+uint64_t room_to_finish(const DrainNeed& drain) { return drain.to_copy + drain.to_copy / 16; }
 
 }  // namespace
 
 uint64_t DiskReading::reserve() const { return std::max(min_free, 2 * ballast - held); }
+
+// A small need fits into the reserve. The sixteenth lets pops go on while a compaction begins.
+uint64_t DiskReading::drain_reserve() const {
+  const uint64_t bytes = drain.bytes();
+  if (bytes <= reserve() / 2) return 0;
+  return std::max(beyond(bytes + bytes / 16, drain.copied), room_to_finish(drain));
+}
+
+// A compaction on a low disk leaves one and a half times floor() free. Its copies do not count as
+// room here. After a crash they stay in the log, unless no change follows them.
+uint64_t DiskReading::drain_limit() const {
+  const bool is_at_risk = drain.bytes() > (is_low() ? 0 : reserve() / 2);
+  return is_at_risk ? 2 * floor() + std::max(drain.bytes(), room_to_finish(drain)) : 0;
+}
+
+uint64_t DiskReading::room_until_next_limit() const {
+  const uint64_t until_hold = endangers_drain() ? free : free - drain_limit();
+  return is_low() ? until_hold : std::min(until_hold, free - reserve() - drain_reserve());
+}
 
 uint64_t DiskReading::floor() const {
   return std::max(ballast / 2, std::min(min_free, log_bytes) / 8);
@@ -44,7 +65,7 @@ uint64_t DiskReading::room_for_changes() const {
 
 // While that much is written, as much may come again before the next reading.
 uint64_t DiskReading::room_for_waiting() const {
-  return std::max(beyond(free, reserve()) / 3 + reserve() / 8, kWaitingBytesMin);
+  return std::max(beyond(free, reserve() + drain_reserve()) / 3 + reserve() / 8, kWaitingBytesMin);
 }
 
 uint64_t DiskReading::spare(uint64_t freed) const {
@@ -116,7 +137,8 @@ DiskReading DiskSpace::read_file(uint64_t log_bytes) {
                             .min_free = std::min(min_free_.load(), DiskReading::kUnknown),
                             .ballast = ballast_,
                             .held = is_held_ ? ballast_ : 0,
-                            .log_bytes = log_bytes};
+                            .log_bytes = log_bytes,
+                            .drain = drain_.need()};
   const MutexLock lock(last_mutex_);
   last_ = reading;
   return reading;

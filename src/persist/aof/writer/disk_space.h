@@ -1,6 +1,7 @@
 // The free space on the disk of the AOF, and the writes that it allows. A deletion needs space for
 // its record, and so does the compaction that follows it. So the writes stop one kind after the
-// other, and those that free the most stop last.
+// other, and those that free the most stop last. Commands that need space stop earlier if the
+// reserve is too small for workers to empty the large collections (drain_room.h).
 //
 // The file "lock" holds a ballast: blocks that are allocated beyond its end. They are released when
 // the disk is nearly full. So there is room for the last changes and for deletions, also if another
@@ -14,6 +15,7 @@
 
 #include "base/descriptor.h"
 #include "base/mutex.h"
+#include "persist/aof/writer/drain_room.h"
 #include "server_state/disk_use.h"
 
 namespace cobnut::aof {
@@ -25,20 +27,27 @@ struct DiskReading {                                // in bytes
   uint64_t ballast = 0;                             // its size on this disk
   uint64_t held = 0;                                // `ballast`, or 0 after its release
   uint64_t log_bytes = 0;
+  DrainNeed drain;
 
-  uint64_t reserve() const;  // with less free space, commands that need space are refused
-  bool is_low() const { return free < reserve(); }
+  uint64_t reserve() const;
+  uint64_t drain_reserve() const;  // it stays free beside reserve(), but compactions may use it
+  // Commands that need space are refused on a low disk.
+  bool is_low() const { return free < reserve() + drain_reserve(); }
+  // Further writes could leave too little room for the compaction that large collections need.
+  bool endangers_drain() const { return free < drain_limit(); }
+  uint64_t room_until_next_limit() const;
   uint64_t floor() const;  // pops leave so much for deletions, and for the marks of a compaction
   DiskUse allowed() const;
   uint64_t room_for_changes() const;  // after so many more bytes, only removals are allowed
   uint64_t room_for_waiting() const;  // so many bytes of changes may wait in memory for this disk
   // The space above the reserve and the ballast, if `freed` bytes were deleted.
   uint64_t spare(uint64_t freed) const;
+  uint64_t drain_limit() const;
 };
 
 class DiskSpace {
  public:
-  DiskSpace() = default;
+  explicit DiskSpace(const DrainRoom& drain) : drain_(drain) {}
 
   // -- these wait for the disk
   void open(int directory);  // the descriptor of the log's directory; the ballast moves there
@@ -56,6 +65,7 @@ class DiskSpace {
   DiskReading read_file(uint64_t log_bytes) NEEDS(file_mutex_);
   bool release() NEEDS(file_mutex_);
 
+  const DrainRoom& drain_;
   std::atomic<uint64_t> min_free_{0};
   Mutex file_mutex_;
   Descriptor file_ GUARDED_BY(file_mutex_);

@@ -356,6 +356,7 @@ void LogWriter::limit_waiting() {
 void LogWriter::resume_writes() {
   const bool refuses = server_.write_guards.has(WriteGuard::kLog);
   if (!server_.pauses.has(reader_.pause_reason())) return;
+  if (holds_for_drain() && server_.aof.holds_writers()) return;  // W15
   if ((!reader_.has_caught_up() || server_.aof.holds_writers()) && !refuses) return;
   server_.pauses.end(reader_.pause_reason());
   server_.resume_clients();

@@ -42,6 +42,10 @@
 //       hold ends when there is room, when a compaction that began during it has failed to make
 //       room, or after kHoldMsMax. So garbage alone refuses no write.
 //   W14  Writers pause before the frames that wait could use up the reserve.
+//   W15  When writes or copies reach the room that large collections need for their pops
+//       (drain_room.h), all writers are held until a compaction has ended or failed, however long
+//       that takes. So they cannot starve it, and a start can cut off the copies that took this
+//       room. If the room is still short then, writers are held again after a sixteenth of it.
 #pragma once
 
 #include <atomic>
@@ -156,7 +160,9 @@ class LogWriter final : public Mailbox {
   DiskReading last_disk_reading() const { return disk_.last(); }            // at most a second old
   // Meanwhile, commands that need space stay refused until twice the reserve is free (G9).
   void set_reclaiming(bool reclaims) { reclaims_.store(reclaims); }
-  // No compaction can make room for the writers that have been held since this time (W13).
+  DrainRoom& drain_room() { return drain_room_; }
+  bool holds_for_drain() const { return holds_for_drain_.load(); }  // W15
+  // No compaction can make room for the writers that have been held since this time (W13, W15).
   void give_up_hold(int64_t since_ms);
   // Soon deletes the copies of a full compaction that was given up, if the log can do without their
   // files: it does not hold all keys yet, or the disk has failed.
@@ -255,7 +261,10 @@ class LogWriter final : public Mailbox {
   void restart_unfinished_log();
   void check_free_space();
   void judge_disk(const DiskReading& disk);
+  bool can_hold() const;
+  void begin_hold();
   bool hold_writers(DiskUse allowed);
+  bool hold_for_drain(const DiskReading& disk);
   bool is_hold_over() const;
   void tell_loops();
 
@@ -281,7 +290,9 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> is_suspended_{false};
   std::atomic<uint64_t> live_bytes_{DiskReading::kUnknown};
   std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
-  DiskSpace disk_;
+  DrainRoom drain_room_{server_};
+  DiskSpace disk_{drain_room_};
+  std::atomic<bool> holds_for_drain_{false};
   std::atomic<bool> reclaims_{false};
   std::atomic<bool> is_compaction_late_{false};
   std::atomic<uint64_t> room_for_waiting_{DiskReading::kUnknown};  // W14
@@ -322,6 +333,7 @@ class LogWriter final : public Mailbox {
   uint32_t last_needed_ = 0;       // the newest file with changes, or with the end of a compaction
   uint32_t first_unfinished_ = 0;  // while the log is not whole: no file from here on counts
   uint64_t checks_space_at_ = 0;   // position
+  uint64_t next_drain_hold_ = 0;   // position: W15 holds no writer before it
   uint64_t chunk_begin_ = 0;       // the file offset of the first pending chunk
   uint64_t written_ = 0;           // position
   uint64_t changed_ = 0;           // position, as in LogEnd

@@ -151,6 +151,7 @@ void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
   for (const auto& [name, file] : files_.all()) {
     if (name.kind == FileHeader::Kind::kKept || name.number < from) names.push_back(name);
   }
+  const Inventory files = files_;  // others may change it while they have the turn
   wait_with(Turn::kLent, [&] {
     std::vector<uint32_t> kept;
     numbers_in(directory_->path(), &kept, FileHeader::Kind::kKept);
@@ -160,6 +161,7 @@ void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
       const std::string path = directory_->path() + "/" + file_name(name.number, name.kind);
       if (tail_ != nullptr) tail_->before_delete(directory_->path(), name);
       drop_cached_pages(path);
+      drain_room_.note_deleted(files.bytes_of(name));
       const int error = directory_->remove(name.number, name.kind);
       if (error == 0 || error == ENOENT) continue;
       log::warning("aof", "cannot delete %s: %s", path.c_str(), strerror(error));

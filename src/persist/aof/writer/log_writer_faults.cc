@@ -15,9 +15,17 @@ namespace {
 
 constexpr int64_t kLookEveryMs = 100;  // at the free space
 constexpr int64_t kLookInHoldEveryMs = 5;
-// It looks sooner when this part of the free space above the reserve, or else of all, is written.
+// It looks sooner when this part of the room until the next limit is written.
 constexpr uint64_t kLookAfterPart = 16;
 constexpr uint64_t kLookAfterBytesMin = 16 << 10;
+constexpr uint64_t kBytesBetweenHoldsMin = 64 << 10;  // W15
+
+// Returns the words that name the room for pops, or nothing if the reserve covers it.
+std::string describe_drain_reserve(const DiskReading& disk) {
+  const uint64_t bytes = disk.drain_reserve();
+  if (bytes == 0) return {};
+  return ", plus " + std::to_string((bytes >> 20) + 1) + " MiB for draining large collections";
+}
 
 const char* describe_allowed(DiskUse allowed) {
   switch (allowed) {
@@ -80,7 +88,7 @@ void LogWriter::check_free_space() {
 
 void LogWriter::judge_disk(const DiskReading& disk) {
   space_checked_ms_ = monotonic_clock_ms();
-  const uint64_t left = disk.is_low() ? disk.free : disk.free - disk.reserve();
+  const uint64_t left = disk.room_until_next_limit();
   checks_space_at_ = written_ + std::max(left / kLookAfterPart, kLookAfterBytesMin);
   room_for_waiting_.store(disk.room_for_waiting());
   limit_waiting();
@@ -91,14 +99,31 @@ void LogWriter::judge_disk(const DiskReading& disk) {
   if (reclaims_.load() && allowed_.load() != DiskUse::kGrow && disk.free < 2 * disk.reserve())
     allowed = std::min(allowed, DiskUse::kChange);
   if (is_suspended()) allowed = DiskUse::kPop;  // after a promotion, removals make the keys fit
-  if (hold_writers(allowed)) allowed = DiskUse::kGrow;
+  if (!hold_for_drain(disk)) {
+    // No compaction has helped, so the rest of the room is for pops. A replica refuses nothing.
+    if (disk.endangers_drain() && disk.is_low() && !server_.replication.is_replica.load())
+      allowed = std::min(allowed, DiskUse::kPop);
+    if (hold_writers(allowed)) allowed = DiskUse::kGrow;
+  }
   if (allowed != allowed_.exchange(allowed) && !server_.aof.failed.load()) {
-    log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB: %s",
+    log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB%s: %s",
                  directory_->path().c_str(), static_cast<unsigned long long>(disk.free >> 20),
-                 static_cast<unsigned long long>(disk.min_free >> 20), describe_allowed(allowed));
+                 static_cast<unsigned long long>(disk.min_free >> 20),
+                 describe_drain_reserve(disk).c_str(), describe_allowed(allowed));
   }
   server_.write_guards.set(WriteGuard::kLog,
                            allowed != DiskUse::kGrow || server_.aof.failed.load());
+}
+
+bool LogWriter::can_hold() const {
+  return !disk_full_ && !server_.aof.failed.load() && is_whole() &&
+         server_.lifecycle.phase() == Phase::kServing;
+}
+
+// The time of its beginning names a hold, so it must differ from that of the hold before.
+void LogWriter::begin_hold() {
+  server_.aof.holds_since_ms.store(std::max(monotonic_clock_ms(), futile_hold_ms_.load() + 1));
+  server_.pauses.begin(reader_.pause_reason());
 }
 
 // W13. A disk that is far below its reserve at once was filled by another program. During a hold
@@ -106,16 +131,33 @@ void LogWriter::judge_disk(const DiskReading& disk) {
 bool LogWriter::hold_writers(DiskUse allowed) {
   AppendOnlyLogState& aof = server_.aof;
   const bool is_newly_low = allowed != DiskUse::kGrow && allowed_.load() == DiskUse::kGrow;
-  const bool can_compact = !disk_full_ && !aof.failed.load() && is_whole();
-  const bool serves = server_.lifecycle.phase() == Phase::kServing;
-  if (!is_newly_low || !can_compact || !serves || is_hold_over()) {
+  if (!is_newly_low || !can_hold() || is_hold_over()) {
     aof.holds_since_ms.store(0);
   } else if (!aof.holds_writers() && allowed == DiskUse::kChange) {
-    aof.holds_since_ms.store(monotonic_clock_ms());
-    server_.pauses.begin(reader_.pause_reason());
+    begin_hold();
     log::info("aof", "the disk is at min-free-disk, so writes wait for a compaction");
   }
   return aof.holds_writers();
+}
+
+// W15. Returns whether the writers are held.
+bool LogWriter::hold_for_drain(const DiskReading& disk) {
+  const int64_t since_ms = server_.aof.holds_since_ms.load();
+  const bool has_held = holds_for_drain_.load() && since_ms != 0;
+  const bool is_short = disk.endangers_drain() && disk.allowed() >= DiskUse::kPop && can_hold();
+  if (!is_short) {
+    next_drain_hold_ = 0;
+  } else if (has_held && since_ms == futile_hold_ms_.load()) {
+    next_drain_hold_ = written_ + std::max(disk.free / 16, kBytesBetweenHoldsMin);
+  }
+  const bool holds = is_short && written_ >= next_drain_hold_;
+  holds_for_drain_.store(holds);
+  if (has_held && !holds) server_.aof.holds_since_ms.store(0);
+  if (holds && !has_held) {
+    begin_hold();
+    log::info("aof", "the disk is short of room for pops, so writes wait for a compaction");
+  }
+  return holds;
 }
 
 bool LogWriter::is_hold_over() const {
@@ -139,7 +181,8 @@ std::string LogWriter::refusal(DiskUse use) const {
   if (use <= allowed) return {};
   const std::string full =
       "MISCONF The disk of the data log is full. Commands that write are refused until it has as "
-      "much room as min-free-disk says.";
+      "much room as min-free-disk says" +
+      describe_drain_reserve(disk_.last()) + ".";
   if (allowed >= DiskUse::kDelete) return full + " Delete keys, or add space.";
   return full + (allowed == DiskUse::kFlush ? " Add space, or flush a database." : "");
 }
