@@ -6,10 +6,11 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
-from tests.harness import Client, until
+from tests.harness import HOST, Client, until
 from tests.harness.fixtures.log import LogFixture
 from tests.harness.marks import long, unsanitized
 from tests.harness.resp import is_error
+from tests.harness.values import await_sync, digest
 
 from .full_disk_steps import with_own_files
 from .full_disks import MB, Request, await_writes, check_restart
@@ -240,6 +241,23 @@ def test_drain_reserve_follows_queue(fixture: LogFixture) -> None:
         node.compact()
         queues.pushed[key] = 0
         queues.fill()
+
+
+@long
+def test_drain_beside_producer_and_replica(fixture: LogFixture) -> str:
+    """a producer fills the disk again and again, and a replica with an equal disk follows without a full sync"""
+    queues = Queues(fixture, SET)
+    replica, _ = with_own_files(fixture, 8 * MB, "--min-free-disk", MB, "--replicaof", f"{HOST} {queues.node.port}")
+    replica.await_link()
+    (key,) = queues.pushed
+    with queues.node.connect() as client:
+        for _ in range(30):
+            queues.fill()
+            queues.take(client, key)
+    queues.drain()
+    await_sync(queues.node, replica)
+    assert digest(replica) == digest(queues.node) and queues.node.info("stats")["sync_full"] == "1"
+    return queues.check_drained()
 
 
 @long
