@@ -230,7 +230,8 @@ Diagnosis diagnose_server(Server& server, const ServerStats& stats, const Sample
        .cluster = cluster.get(),
        .readiness = readiness_of(server),
        .is_stalled = watch.stalled_loop().has_value(),
-       .lacks_disk = free_disk_bytes(options).value_or(UINT64_MAX) < options.min_free_disk,
+       .lacks_disk = server.write_guards.has(WriteGuard::kLog) ||
+                     free_disk_bytes(options).value_or(UINT64_MAX) < options.min_free_disk,
        .requires_replicas = options.min_replicas_max_lag > 0,
        .clients = clients.recent(),
        .curves = curves,

@@ -19,7 +19,7 @@ struct Symptoms {
   const ClusterView* cluster = nullptr;  // nullptr: this is no cluster
   Readiness readiness = Readiness::kReady;
   bool is_stalled = false;
-  bool lacks_disk = false;        // less than min-free-disk is left for the AOF
+  bool lacks_disk = false;        // the AOF refuses writes, or has less than min-free-disk left
   bool requires_replicas = true;  // false: min-replicas-max-lag turns min-replicas-to-write off
   ClientImpact clients;
   std::span<const CurveStats> curves;
