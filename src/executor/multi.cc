@@ -7,6 +7,7 @@
 #include "command_api/changes/effects.h"
 #include "executor/call.h"
 #include "executor/eviction/map_limits.h"
+#include "executor/eviction/script_growth.h"
 #include "executor/home_loop.h"
 
 namespace cobnut {
@@ -157,7 +158,10 @@ Bytes refusal_of_queue(Context& cx, const Transaction& transaction,
   const Request request{cx.session, &cx.spec, {}};
   const AdmissionRequest attempt{request, cx.client, cx.server, &cx.keys, transaction.flags()};
   make_room_for_scripts(request, cx.keys, cx.server);
-  return refusal(CallSite::kTransaction, attempt, &admission);
+  const Bytes error = refusal(CallSite::kTransaction, attempt, &admission);
+  if (!error.empty()) return error;
+  admission.refusal = refusal_of_queued_scripts(attempt);
+  return admission.refusal;
 }
 
 void run_admitted(Context& cx, Transaction& transaction, TransactionAdmission& admission) {

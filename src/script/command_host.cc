@@ -48,6 +48,8 @@ CommandHost::CommandHost(Context& cx, const ScriptRights& rights, RunningScript&
       db_(cx.client.db),
       served_ms_(running.began_ms) {
   if (cx.keys.effects() != nullptr) cx.keys.effects()->begin_transaction();
+  if (cx.server.maps.any_limit() && !rights.reads_only && !cx.client.replays)
+    growth_.emplace(cx.server, running.args, db_);
 }
 
 CommandHost::~CommandHost() {
@@ -165,6 +167,26 @@ int64_t CommandHost::time_us() {
   return time_us_;
 }
 
+// A refusal goes through admission, which repeats it for the later writes of a script that catches
+// it. A write that admission refuses anyway is not judged, and so does not count at the map twice.
+Outcome CommandHost::run_in_limited_maps(Call& call, const AdmissionRequest& write) {
+  if (!running_.wrote.load(std::memory_order_relaxed)) {
+    TransactionAdmission& admission = *rights_.admission;
+    const bool is_in_exec = session_.queueing();
+    const bool is_refused = !admission.refusal.empty() &&
+                            (!admission.refuses_only_growth || (write.flags() & kDenyOom));
+    if (growth_->begin(is_in_exec ? nullptr : &write) && !is_in_exec && !admission.is_granted &&
+        !is_refused && may_run(write.request.args.argv()) == 1) {
+      if (std::string error = growth_->refusal(); !error.empty())
+        admission = {.refusal = std::move(error)};
+    }
+  }
+  growth_->before_write(write);
+  const Outcome outcome = call.run_timed(CallSite::kScript, write.script);
+  growth_->after_write(write);
+  return outcome;
+}
+
 void CommandHost::call_into(Output& output, std::span<const Bytes> argv, int resp) {
   const CommandSpec* const spec = command_table().resolve(argv);
   const Request request{&session_, spec, args_of(spec, argv)};
@@ -182,7 +204,10 @@ void CommandHost::call_into(Output& output, std::span<const Bytes> argv, int res
   std::optional<FrozenTime> frozen;
   if (spec != nullptr && spec->name == "time") frozen.emplace(time_us());
   Call call(cx_.server, request, client, held, output);
-  const Outcome outcome = call.run_timed(CallSite::kScript, &rights);
+  const Outcome outcome =
+      growth_ && routable(spec, argv) && (spec->flags & kWrite)
+          ? run_in_limited_maps(call, {request, client, cx_.server, &call.keys, 0, &rights})
+          : call.run_timed(CallSite::kScript, &rights);
   if (outcome == Outcome::kRan && (spec->flags & kWrite))
     running_.wrote.store(true, std::memory_order_relaxed);
   if (HomeLoop* const home = session_.info().home; home != nullptr && spec != nullptr)

@@ -3,15 +3,18 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <vector>
 
 #include "command_api/command.h"
 #include "executor/admission/admission.h"
+#include "executor/eviction/script_growth.h"
 #include "script/host.h"
 #include "script/script_running.h"
 
 namespace cobnut {
 
+class Call;
 class CommandLocks;
 
 // Returns the shard locks of the script that runs for `cx`. nullptr: it lacks the script lock.
@@ -39,6 +42,7 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   bool is_function() const { return running_.kind == RunningScript::Kind::kFunction; }
   void let_messages_leave() const;
   void call_into(Output& output, std::span<const Bytes> argv, int resp);
+  Outcome run_in_limited_maps(Call& call, const AdmissionRequest& write);
   int64_t time_us();
   bool lock_shards(const Request& request);
   Args args_of(const CommandSpec* spec, std::span<const Bytes> argv);
@@ -61,7 +65,8 @@ class CommandHost final : public ScriptHost, private ScriptYield {
   char last_key_[64];           // the last key that was hashed, and its position
   size_t last_key_bytes_ = SIZE_MAX;  // SIZE_MAX: there is none yet
   Position last_position_ = 0;
-  Output nested_reply_;  // if another script has called this one
+  Output nested_reply_;                 // if another script has called this one
+  std::optional<ScriptGrowth> growth_;  // empty if no map has a limit
 };
 
 }  // namespace cobnut

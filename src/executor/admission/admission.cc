@@ -381,7 +381,9 @@ Bytes check_once(const Check& check, const AdmissionRequest& attempt,
   const Bytes error = check.error(attempt);
   if (error.empty() || !(attempt.flags() & kWrite)) return error;
   admission.refusal = error;
-  admission.refuses_only_growth = passes_without_growth(check, attempt);
+  // A refused EXEC has no later writes, and a second check would count at its map again.
+  admission.refuses_only_growth =
+      attempt.request.spec->route != Route::kQueued && passes_without_growth(check, attempt);
   return admission.refusal;
 }
 

@@ -60,16 +60,6 @@ bool free_in_map(Server& server, const MapTable& table, MapNumber map, int64_t b
   });
 }
 
-// What a lowered max-size asks for is no growth, so writers do not wait for all of it.
-bool has_outgrown_limit(const MapTable& table, MapNumber map) {
-  MapTable::Load& load = table.load(map);
-  const int64_t bytes = load.bytes.load();
-  int64_t least = load.least_bytes.load();
-  while (bytes < least && !load.least_bytes.compare_exchange_weak(least, bytes)) {
-  }
-  return bytes > std::max(least, static_cast<int64_t>(table[map].max_bytes));
-}
-
 }  // namespace
 
 bool is_nearly_full(const Server& server) {
@@ -79,7 +69,9 @@ bool is_nearly_full(const Server& server) {
 
 bool is_far_over_limit(const Server& server) {
   const uint64_t limit = own_limit(server);
-  return limit > 0 && server.budget.used() > limit + growth_tolerated(server);
+  if (limit == 0) return false;
+  const uint64_t used = server.budget.used(), most = limit + growth_tolerated(server);
+  return used > most && used > most + overdraft_of_maps(server);
 }
 
 bool evict_in_background(Server& server, Mailbox& me, int64_t budget_us) {
@@ -120,7 +112,8 @@ bool evict_maps_in_background(Server& server, Mailbox& me, int64_t budget_us) {
   const bool writers_wait = server.pauses.has(PauseReason::kMapBehind);
   bool more = false, is_behind = false;
   for_maps(table->sets().limited, [&](MapNumber map) {
-    const bool has_outgrown = (*table)[map].is_tiered && has_outgrown_limit(*table, map);
+    const bool demotes = (*table)[map].is_tiered && (*table)[map].max_bytes > 0;
+    const bool has_outgrown = demotes && growth_of_map(*table, map) > 0;
     if (!(writers_wait && has_outgrown) && server.loops[map % server.loops.size()] != &me) return;
     if (!free_in_map(server, *table, map, budget_us, nullptr, with_lock) ||
         has_room(*table, map, {}))

@@ -74,7 +74,7 @@ bool memory_admits(const Request& request, Keys* keys, Server& server) {
     if (bytes > options.maxmemory) return false;
     withhold_for_long_write(bytes, options.maxmemory, server.budget);
   }
-  const uint64_t limit = data_limit(server);
+  const uint64_t limit = data_limit_without_overdraft(server);
   const size_t key_count = keys == nullptr ? 0 : request.args.key_count();
   if (key_count > 0) free_for(request.args, keys->at(request.args.key()));
   for (size_t i = 0; i < key_count; i++)
@@ -82,10 +82,10 @@ bool memory_admits(const Request& request, Keys* keys, Server& server) {
   if (server.budget.used() <= limit) return true;
   const ShardsOfRequest held(request, keys, server);
   held.each([](Shard& shard) { shard.publish_memory(); });
-  if (server.budget.used() <= limit) return true;
+  if (server.budget.used() <= limit + overdraft_of_maps(server)) return true;
   Shard* const written = key_count > 0 ? &server.shards.of(request.args.key().position) : nullptr;
-  if (!make_room(request, held, written, server))
-    return server.budget.used() <= options.maxmemory;  // refuses nothing for what is withheld
+  if (!make_room(request, held, written, server))  // Nothing is refused for what is withheld.
+    return server.budget.used() <= options.maxmemory + overdraft_of_maps(server);
   if (growth_above_limit(server) > growth_tolerated(server))
     server.pauses.begin(PauseReason::kEvictionBehind);
   return true;

@@ -8,7 +8,8 @@
 // the rest.
 //
 // Keys of maps with a limit are evicted last, when no shard has another evictable key. Values of
-// tiered maps are demoted before any key is evicted (demotion_round.h).
+// tiered maps are demoted before any key is evicted (demotion_round.h). What a map holds
+// above its limit comes on top of maxmemory: see overdraft_of_maps().
 //
 // A command is refused only if no key can be evicted, or if its own arguments are larger than
 // maxmemory. It is admitted above the limit if its time for eviction is up, or if other threads
@@ -21,8 +22,6 @@
 // SET has lowered maxmemory, only growth counts, so clients may write while eviction catches up.
 #pragma once
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
 
 #include "command_api/request.h"
@@ -37,11 +36,5 @@ int64_t eviction_budget_us(const Options& options);  // returns how long one com
 // Returns true if maxmemory allows a command that may need memory. `keys` is nullptr if the command
 // holds no shard, as when it is queued after MULTI.
 bool memory_admits(const Request& request, Keys* keys, Server& server);
-
-// Returns the bytes that the process may use for the program and for fragmentation, on top of its
-// data and connection buffers.
-constexpr size_t overhead_most(size_t maxmemory) {
-  return std::max<size_t>(maxmemory / 20, 32 << 20);
-}
 
 }  // namespace cobnut

@@ -6,8 +6,24 @@
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
+#include "shard/lock_checks.h"
 
 namespace cobnut {
+
+uint64_t overdraft_of_maps(const Server& server) {
+  if (!server.maps.any_limit() || own_limit(server) == 0) return 0;
+  const MapTablePointer shared = holds_no_shard() ? server.maps.table() : nullptr;
+  const MapTable& table = shared != nullptr ? *shared : server.maps.in_force();
+  uint64_t excess = 0;
+  for_maps(table.sets().limited, [&](MapNumber map) {
+    const int64_t bytes = table.load(map).bytes.load(std::memory_order_relaxed);
+    const auto max_bytes = static_cast<int64_t>(table[map].max_bytes);
+    excess += static_cast<uint64_t>(std::max<int64_t>(bytes - max_bytes, 0));
+  });
+  const uint64_t maxmemory = server.options.current().maxmemory;
+  const uint64_t taken = std::min(maxmemory + overhead_most(maxmemory), server.machine_bytes);
+  return std::min(excess, (server.machine_bytes - taken) / 4);
+}
 
 EvictionRound::EvictionRound(Server& server, int64_t budget_us, std::span<const Position> spared)
     : server_(server),
@@ -62,8 +78,8 @@ bool EvictionRound::is_urgent() const {
 
 bool EvictionRound::has_backlog() const {
   const uint64_t tolerated = growth_tolerated(server_);
-  return server_.budget.used() > server_.options.current().maxmemory + tolerated &&
-         growth_above_limit(server_) <= tolerated / 2;
+  const uint64_t limit = server_.options.current().maxmemory + overdraft_of_maps(server_);
+  return server_.budget.used() > limit + tolerated && growth_above_limit(server_) <= tolerated / 2;
 }
 
 // It returns for each survey. Where several domains give, it also returns to compare them again.

@@ -22,6 +22,12 @@ namespace cobnut {
 // measured.
 constexpr size_t withheld_most(size_t maxmemory) { return maxmemory / 12; }
 
+// Returns the bytes that the process may use for the program and for fragmentation, on top of its
+// data and connection buffers.
+constexpr size_t overhead_most(size_t maxmemory) {
+  return std::max<size_t>(maxmemory / 20, 32 << 20);
+}
+
 // Returns maxmemory, or 0 for no limit. A replica has no limit, because it keeps all its master's
 // keys.
 inline uint64_t own_limit(const Server& server) {
@@ -42,16 +48,25 @@ inline bool has_evictable_keys(const Server& server) {
            shard->keyspace.maps().evicted_last.get() > 0;
   });
 }
-// Returns the bytes above which keys are evicted.
-inline uint64_t data_limit(const Server& server) {
+
+// Returns the bytes by which maps exceed their max-size. They come on top of maxmemory, so that the
+// other keys do not pay for them. They may take a quarter of the memory that maxmemory and its
+// overhead leave of the machine or container, and no more is returned.
+uint64_t overdraft_of_maps(const Server& server);
+
+inline uint64_t data_limit_without_overdraft(const Server& server) {
   const uint64_t limit = server.options.current().maxmemory;
   const uint64_t withheld = server.budget.withheld();
   return withheld == 0 ? limit : limit - std::min(withheld_most(limit), withheld);
 }
+// Returns the bytes above which keys are evicted.
+inline uint64_t data_limit(const Server& server) {
+  return data_limit_without_overdraft(server) + overdraft_of_maps(server);
+}
 
 // Clients that write must wait while growth_above_limit() exceeds growth_tolerated().
 inline uint64_t growth_above_limit(Server& server) {
-  return server.budget.growth_above(server.options.current().maxmemory);
+  return server.budget.growth_above(server.options.current().maxmemory + overdraft_of_maps(server));
 }
 inline uint64_t growth_tolerated(const Server& server) {
   return server.options.current().maxmemory / 100;

@@ -8,6 +8,7 @@
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/upkeep.h"
+#include "tier/tier.h"
 
 namespace cobnut {
 namespace {
@@ -35,6 +36,40 @@ bool has_candidates(const Server& server, MapNumber map) {
   });
 }
 
+bool is_out_of_room(const Server& server, MapNumber map) {
+  const MapTable& table = server.maps.in_force();
+  if (has_room(table, map, {.keys = 1, .bytes = 1}) || server.replication.is_replica.load())
+    return false;
+  const MapPolicy& policy = table[map];
+  if (policy.evicts() && !server.options.current().import_mode && has_candidates(server, map))
+    return false;
+  if (!policy.is_tiered || policy.max_bytes == 0 || server.tier == nullptr ||
+      server.tier->writer.room() == tier::Room::kNo)
+    return true;
+  return std::ranges::none_of(server.shards, [map](const Shard* shard) {
+    return stats_in(*shard, map).tierable_bytes.get() > 0;
+  });
+}
+
+int64_t limit_of_map(const MapPolicy& policy) {
+  return static_cast<int64_t>(std::max(policy.max_bytes, policy.max_keys));
+}
+
+int64_t size_of_map(const MapTable& table, MapNumber map) {
+  const MapTable::Load& load = table.load(map);
+  return (table[map].max_bytes > 0 ? load.bytes : load.keys).load();
+}
+
+int64_t growth_of_map(const MapTable& table, MapNumber map) {
+  const int64_t limit = limit_of_map(table[map]);
+  const int64_t size = std::max(size_of_map(table, map), limit);
+  std::atomic<int64_t>& least_size = table.load(map).least_size;
+  int64_t least = least_size.load();
+  while (size < least && !least_size.compare_exchange_weak(least, size)) {
+  }
+  return size - std::min(least, size);
+}
+
 // A command frees at least as much as it brings, so that a map above its limit cannot grow.
 void MapEvictionRound::look_at_clock() {
   constexpr uint64_t kSearchesPerLook = 4;
@@ -46,13 +81,8 @@ void MapEvictionRound::look_at_clock() {
 }
 
 bool MapEvictionRound::is_urgent() const {
-  const MapPolicy& policy = table_[map_];
-  const MapTable::Load& load = table_.load(map_);
-  const uint64_t limit = std::max(policy.max_bytes, policy.max_keys);
-  const int64_t wanted = policy.max_bytes > 0
-                             ? load.bytes.load()
-                             : load.keys.load() + static_cast<int64_t>(demand_.keys);
-  return wanted > static_cast<int64_t>(limit + limit / 200);
+  const int64_t limit = limit_of_map(table_[map_]);
+  return size_of_map(table_, map_) + static_cast<int64_t>(demand_.keys) > limit + limit / 200;
 }
 
 // Each request frees its own demand, so nobody waits for a round without one.

@@ -24,6 +24,15 @@ struct MapDemand {
 bool has_room(const MapTable& table, MapNumber map, const MapDemand& demand);
 // Returns true if some shard has a key that the map's policy may evict. Any thread may call it.
 bool has_candidates(const Server& server, MapNumber map);
+// Returns true if the map is full, and can neither evict a key nor demote a value. A replica's map
+// never is. REQUIRES: a shard is held, and the map has a limit.
+bool is_out_of_room(const Server& server, MapNumber map);
+
+// These three count bytes or keys, as the map's limit does.
+int64_t limit_of_map(const MapPolicy& policy);
+int64_t size_of_map(const MapTable& table, MapNumber map);
+// Returns how far the map has grown above its limit. What a lowered limit asks for is no growth.
+int64_t growth_of_map(const MapTable& table, MapNumber map);
 
 class MapEvictionRound final : SweepingRound {
  public:

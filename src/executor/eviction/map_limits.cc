@@ -18,6 +18,9 @@ namespace cobnut {
 namespace {
 
 constexpr uint64_t kMoves = kMovesKey | kMovesElement;
+// These rates turn an amount that a request must free into its time. Both are low estimates.
+constexpr int64_t kFreedBytesPerUs = 16, kUsPerFreedKey = 8;
+constexpr int64_t kCatchUpUsMax = 100'000;  // how much longer than usual a script may evict
 
 // The key's share of the request.
 [[gnu::always_inline]] inline size_t bytes_of(const KeyAccess& access, size_t of_request) {
@@ -48,12 +51,6 @@ void for_each_growing_key(const AdmissionRequest& attempt, F f) {
     if (std::exchange(summed, &access.args) != &access.args) sum = arg_bytes(access.args);
     f(access, db, map, bytes_of(access, sum));
   });
-}
-
-// Nothing: the shard of the key is not held.
-std::optional<Found> peek_if_held(Keys& keys, int db, const Key& key) {
-  if (keys.held() != nullptr && !keys.holds(keys.shard_index(key.position))) return std::nullopt;
-  return keys.at(key).peek(db, key);
 }
 
 // Whether the condition of the command fails. A store may still load an absent key. In a
@@ -108,11 +105,10 @@ class AbsentKeys {
 
 // False: no key may go.
 bool evict_for_map(const AdmissionRequest& attempt, const MapTable& table, MapNumber map,
-                   const MapDemand& demand, Shard* written) {
+                   const MapDemand& demand, Shard* written, int64_t budget_us) {
   const EvictionSpike spike(attempt.server);
   const NamedKeys named(attempt.request);
-  MapEvictionRound round(attempt.server, table, map, demand,
-                         eviction_budget_us(attempt.server.options.current()), named.positions());
+  MapEvictionRound round(attempt.server, table, map, demand, budget_us, named.positions());
   const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
   return round.run(written,
                    [&](Shard& shard, const auto& work) { return held.try_with(shard, work); });
@@ -120,20 +116,33 @@ bool evict_for_map(const AdmissionRequest& attempt, const MapTable& table, MapNu
 
 // False: nothing can be freed. Inside a script, keys are evicted only later.
 bool make_room_in_map(const AdmissionRequest& attempt, const MapTable& table, MapNumber map,
-                      const MapDemand& demand, Shard* written) {
+                      const MapDemand& demand, Shard* written, int64_t extra_us = 0) {
+  const int64_t budget_us = eviction_budget_us(attempt.server.options.current()) + extra_us;
   const auto evict = [&] {
     if (!table[map].evicts()) return false;
-    return attempt.script != nullptr ? has_candidates(attempt.server, map)
-                                     : evict_for_map(attempt, table, map, demand, written);
+    return attempt.script != nullptr
+               ? has_candidates(attempt.server, map)
+               : evict_for_map(attempt, table, map, demand, written, budget_us);
   };
   if (!table[map].is_tiered) return evict();
   const ShardsOfRequest held(attempt.request, attempt.keys, attempt.server);
   const auto with_lock = [&](Shard& shard, const auto& work) { return held.try_with(shard, work); };
   // Only a slow disk holds a map's writers, so a request gets time to free as much as it brings.
-  const int64_t budget_us = eviction_budget_us(attempt.server.options.current()) +
-                            static_cast<int64_t>(demand.bytes / 16);
-  return DemotionRound(attempt.server, table, map, budget_us)
+  const int64_t demotion_us = budget_us + static_cast<int64_t>(demand.bytes) / kFreedBytesPerUs;
+  return DemotionRound(attempt.server, table, map, demotion_us)
       .run(written, with_lock, std::cref(evict));
+}
+
+// A worker's script may begin with a heartbeat, and take a job only then. So its small change of a
+// key that exists is left to the map's history (script_growth.h).
+bool may_be_heartbeat(const AdmissionRequest& attempt, MapNumber map) {
+  constexpr size_t kHeartbeatBytesMax = 512;
+  const Args& args = attempt.request.args;
+  return attempt.script != nullptr && args.key_count() == 1 &&
+         attempt.request.spec->key_uses.empty() && !(attempt.flags() & kPushes) &&
+         arg_bytes(args) <= kHeartbeatBytesMax &&
+         peek_if_held(*attempt.keys, attempt.client.db, args.key()).value_or(Found()) &&
+         is_out_of_room(attempt.server, map);
 }
 
 // False: the map refuses the request.
@@ -153,10 +162,23 @@ bool make_room_in_map(const AdmissionRequest& attempt, const MapTable& table, Ma
   if (written == nullptr) return true;
   if (policy.max_bytes > 0 ? demand.bytes > policy.max_bytes : demand.keys > policy.max_keys)
     return false;
-  return has_room(table, map, demand) || make_room_in_map(attempt, table, map, demand, written);
+  return has_room(table, map, demand) || make_room_in_map(attempt, table, map, demand, written) ||
+         may_be_heartbeat(attempt, map);
 }
 
 }  // namespace
+
+std::optional<Found> peek_if_held(Keys& keys, int db, const Key& key) {
+  if (keys.held() != nullptr && !keys.holds(keys.shard_index(key.position))) return std::nullopt;
+  return keys.at(key).peek(db, key);
+}
+
+MapSet growing_maps(const AdmissionRequest& attempt) {
+  MapSet maps = 0;
+  for_each_growing_key(attempt,
+                       [&](const KeyAccess&, int, MapNumber map, size_t) { maps |= map_bit(map); });
+  return maps;
+}
 
 // The first look is quick: it counts every key as new, and adds up the demand of all maps. A
 // command refuses too large a value by itself (commands/map_room.h). An EXEC is refused here if
@@ -204,6 +226,7 @@ void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
   if (keys_most == 0) return;  // an EXEC without scripts may hold no shard
   const MapTable& table = server.maps.in_force();
   for_maps(table.sets().evicted_last, [&](MapNumber map) {
+    const int64_t grown = growth_of_map(table, map);
     if (has_room(table, map, {.keys = keys_most, .bytes = 1})) return;
     MapDemand demand;
     AbsentKeys absent(keys);
@@ -213,7 +236,11 @@ void make_room_for_scripts(const Request& request, Keys& keys, Server& server) {
       demand = {demand.keys + absent.is_another(keys.db(), access.key()), arg_bytes(access.args)};
       written = &server.shards.of(access.key().position);
     });
-    if (!has_room(table, map, demand)) make_room_in_map(attempt, table, map, demand, written);
+    if (has_room(table, map, demand)) return;
+    // Earlier scripts may have added more than the usual time can free.
+    const int64_t extra_us =
+        table[map].max_bytes > 0 ? grown / kFreedBytesPerUs : grown * kUsPerFreedKey;
+    make_room_in_map(attempt, table, map, demand, written, std::min(extra_us, kCatchUpUsMax));
   });
 }
 

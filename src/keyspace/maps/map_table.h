@@ -107,8 +107,8 @@ class MapTable {
   // immediately.
   struct alignas(64) Load {
     std::atomic<int64_t> keys{0}, bytes{0};
-    // The lowest `bytes` that background eviction has seen.
-    std::atomic<int64_t> least_bytes{INT64_MAX};
+    // The lowest size that eviction has seen, in the unit of the limit, and at least the limit.
+    std::atomic<int64_t> least_size{INT64_MAX};
   };
   Load& load(MapNumber map) const { return loads_[map]; }
 
