@@ -116,6 +116,13 @@ bool needs_solo(const CommandSpec& spec) {
   return (spec.flags & (kSolo | kAtHome | kBlocking)) || spec.route > Route::kKeys;
 }
 
+// Gathering reads a session's modes: whether it queues, its database, its login and its routing.
+// These commands can change them although they join a batch. An invalid request counts too, since
+// a refused EXEC ends the transaction (I60).
+bool may_change_modes(const CommandSpec* spec) {
+  return spec != nullptr && (spec->flags & (kInMulti | kSelects | kNoAuth | kKeepsModes)) != 0;
+}
+
 LockMode mode_of(const Request& request) {
   return request.shares ? LockMode::kShared : LockMode::kExclusive;
 }
@@ -206,12 +213,16 @@ Executor::Gathered Executor::gather_one(Session& session, const ParserLimits& li
   } else if (routable(request.spec, request.args.argv())) {
     if (needs_solo(*request.spec) && !waits_never(request))
       return gather_apart(session, request, first);
-    if (request.spec->route != Route::kKeys) return take_if_free(session, request, first, true);
-    if (locks_later_) return gather_ahead(session, request);
-    const bool locked = lock_keys(request);
-    return take_if_free(session, request, first, locked && has_targets(request));
+    if (request.spec->route == Route::kKeys) {
+      if (locks_later_) return gather_ahead(session, request);
+      const bool locked = lock_keys(request);
+      return take_if_free(session, request, first, locked && has_targets(request));
+    }
+    if (const auto reason = pause_reason(DispatchStage::kBatch, request, server_, active_ms_))
+      return postpone(session, *reason, first);
   }
-  return take(session, request);
+  take(session, request);
+  return may_change_modes(request.spec) ? Gathered::kTakenLast : Gathered::kTaken;
 }
 
 // `locked` is true if all shards of the request are locked.
