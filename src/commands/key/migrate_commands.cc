@@ -66,7 +66,8 @@ Bytes read_migrate_options(std::span<const Bytes> argv, KeyMigration* migration)
   }
   const bool lists_keys = end < argv.size();
   if (lists_keys && !argv[kKeyAt].empty()) return err::kMigrateKeyAndKeys;
-  const std::span<const Bytes> keys = lists_keys ? argv.subspan(end + 1) : argv.subspan(kKeyAt, 1);
+  const KeyRange range = lists_keys ? listed_keys(argv) : single_key(argv);
+  const std::span<const Bytes> keys = argv.subspan(range.first, range.count);
   migration->keys.assign(keys.begin(), keys.end());
   return {};
 }

@@ -43,6 +43,7 @@ struct SortOptions {
   std::vector<Bytes> gets;
   bool stores = false;
   Bytes store;
+  size_t store_at = 0;  // the index of that argument
   int64_t limit_start = 0;
   int64_t limit_count = -1;  // negative: all
 
@@ -71,7 +72,8 @@ Bytes read_options(std::span<const Bytes> argv, bool may_store, SortOptions* opt
       i += 2;
     } else if (may_store && equal_ignore_case(arg, "store") && left >= 1) {
       options->stores = true;
-      options->store = argv[++i];
+      options->store_at = ++i;
+      options->store = argv[i];
     } else if (equal_ignore_case(arg, "by") && left >= 1) {
       options->by_given = true;
       options->by = argv[++i];
@@ -459,18 +461,11 @@ void sort_ro_shards(const Server&, Args args, ShardSet& wanted) {
   want_shards(args, false, wanted);
 }
 
-// The key that is stored to: after the last STORE.
+// The destination comes from the command's own parser, because a key may be named like an option.
 KeyRange store_key(std::span<const Bytes> argv) {
-  KeyRange range;
-  for (size_t i = 2; i < argv.size(); ++i) {
-    if (equal_ignore_case(argv[i], "limit"))
-      i += 2;
-    else if (equal_ignore_case(argv[i], "get") || equal_ignore_case(argv[i], "by"))
-      i += 1;
-    else if (equal_ignore_case(argv[i], "store") && i + 1 < argv.size())
-      range = {i + 1, 1, 1};
-  }
-  return range;
+  SortOptions options;
+  read_options(argv, true, &options);
+  return options.stores ? KeyRange{options.store_at, 1, 1} : KeyRange{};
 }
 
 constexpr KeyUse kSortKeys[] = {

@@ -179,7 +179,7 @@ void set_and_get(Context& cx, Args args, Found found, Bytes value, bool holds, i
 
 // What the options of SET and MSETEX, which begin at argument `first`, say about the old key.
 uint32_t bits_of_options(const Args& args, size_t first) {
-  if (!has_option(args.argv().subspan(3),
+  if (!has_option(args.argv().subspan(first),
                   {"nx", "xx", "get", "keepttl", "ifeq", "ifne", "ifdeq", "ifdne"}))
     return KeyFlags::kReplacesRow;
   for (const Bytes& arg : args.argv().subspan(first)) {

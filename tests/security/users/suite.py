@@ -3,9 +3,10 @@ from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 from tests.harness.suites import SANITIZERS
 
-from . import manual, revoking, rights, user_files, user_nodes
+from . import manual, option_names, revoking, rights, user_files, user_nodes
 
-SUITE = Suite(__doc__, tests_in(rights, user_files, user_nodes, manual, revoking), sanitizers=SANITIZERS)
+SUITE = Suite(__doc__, tests_in(rights, option_names, user_files, user_nodes, manual, revoking),
+              sanitizers=SANITIZERS)
 
 
 def main() -> int:
