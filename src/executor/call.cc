@@ -31,6 +31,7 @@
 #include "command_api/changes/effects.h"
 #include "command_api/command.h"
 #include "command_api/key_access.h"
+#include "executor/admission/admitted_keys.h"
 #include "executor/admission/request_keys.h"
 #include "executor/event_details.h"
 #include "executor/import_scope.h"
@@ -46,6 +47,13 @@
 
 namespace cobnut {
 namespace {
+
+[[gnu::always_inline]] inline void run_audited(Context& cx, const Args& args) {
+#if COBNUT_DEBUG_ASSERTS
+  const KeyAudit audit(admitted_keys(cx.spec, args));
+#endif
+  cx.spec.run(cx, args);
+}
 
 // With `ttl-on write`, every write command restarts the TTL of its keys. Effects sees the keys that
 // have changed. This function adds the unchanged ones, such as the key of an SADD whose member
@@ -144,7 +152,7 @@ Outcome Call::perform_recorded(Function function) {
 
 Outcome Call::perform_command() {
   return perform_recorded([this](Context& cx) {
-    cx.spec.run(cx, request_.args);
+    run_audited(cx, request_.args);
     if (keys.effects() != nullptr && keys.effects()->restarts_ttls())
       note_map_writes(cx, request_.args);
   });
@@ -152,7 +160,7 @@ Outcome Call::perform_command() {
 
 [[gnu::always_inline]] inline Outcome Call::perform_plain() {
   Context cx = context();
-  cx.spec.run(cx, request_.args);
+  run_audited(cx, request_.args);
   return Outcome::kRan;
 }
 
@@ -205,7 +213,7 @@ Outcome Call::perform_whole(const ScriptRights* script, TierGate* tier) {
   Effects& effects = *keys.effects();
   Context cx = context();
   effects.begin_command(client_.id);
-  cx.spec.run(cx, request_.args);
+  run_audited(cx, request_.args);
   effects.end_command(cx, request_.args);
   return Outcome::kRan;
 }

@@ -9,6 +9,7 @@
 #include "base/numbers.h"
 #include "keyspace/eviction/duel.h"
 #include "keyspace/hashes/packed_hash.h"
+#include "keyspace/key_audit.h"
 #include "keyspace/keyspace_parts.h"
 #include "keyspace/values/collection.h"
 
@@ -102,6 +103,7 @@ void Keyspace::toggle(Mode mode) {
 // -- listeners
 
 [[gnu::always_inline]] inline void Keyspace::before_change(int db, const Key& key) {
+  DEBUG_ASSERT(KeyAudit::allows_change(key.bytes));
   if (has_listeners_) [[unlikely]]
     notify_before(db, key, ChangedBy::kCaller);
 }
@@ -121,6 +123,7 @@ Found Keyspace::stored(int db, const Key& key) {
 
 // KeyReader::find(), except that the table keeps the result, and that an expired key is removed.
 [[gnu::always_inline]] inline Found Keyspace::live(int db, const Key& key) {
+  DEBUG_ASSERT(KeyAudit::allows_lookup(key.bytes));
   Table* t = table(db);
   if (t == nullptr) return {};
   const Found found = t->find(key);
