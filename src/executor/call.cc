@@ -276,7 +276,9 @@ Outcome Call::run() {
 void Call::add_own_shards(ModeScope& scope) {
   const CommandSpec& spec = *request_.spec;
   if (spec.route == Route::kQueued || (spec.flags & kMayYield)) return;
-  for (size_t i = 0; i < request_.args.key_count(); i++) scope.add(keys.at(request_.args.key(i)));
+  // In a script, the channel of SPUBLISH and the key of MIGRATE are arguments without a lock.
+  for (size_t i = 0; spec.route == Route::kKeys && i < request_.args.key_count(); i++)
+    scope.add(keys.at(request_.args.key(i)));
   if (spec.route != Route::kCustom || keys.held() == nullptr) return;
   keys.held()->each([&](Shard& shard) { scope.add(shard.keyspace); });
 }

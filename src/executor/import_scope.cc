@@ -30,7 +30,8 @@ ImportScope::ImportScope(const Server& server, const Request& request, Keys& key
   if (!uses_keys_itself(spec) || !server.options.current().import_mode ||
       server.replication.is_replica.load() || names_stored_key(server, request, keys.db()))
     return;
-  for (size_t i = 0; i < request.args.key_count(); i++) add(keys.at(request.args.key(i)));
+  for (size_t i = 0; spec.route == Route::kKeys && i < request.args.key_count(); i++)
+    add(keys.at(request.args.key(i)));
   if (spec.route != Route::kKeys && keys.held() != nullptr)
     keys.held()->each([this](Shard& shard) { add(shard.keyspace); });
   keys.show_expired();
