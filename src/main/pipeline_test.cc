@@ -84,5 +84,18 @@ TEST_CASE("pipeline: random sequences have the same effect in one piece and one 
   }
 }
 
+TEST_CASE("pipeline: a mode of the client stays out of shards that a script has not locked") {
+  const TwinProcess process;
+  PipelineTwins twins(kTwinSetups[0]);
+  Choices none({});
+  PipelineCase tried(RequestGenerator(), none);
+  for (const Bytes call : {"fcall|a|0|spublish|a|1", "fcall|a|0|migrate|host|1|s|0|1"}) {
+    for (const Bytes mode : {"client|no-touch|on", "client|import-source|on"}) {
+      tried.requests = {words_in("config|set|import-mode|yes"), words_in(mode), words_in(call)};
+      CHECK(twins.failure_of(tried) == "");
+    }
+  }
+}
+
 }  // namespace
 }  // namespace cobnut::testing

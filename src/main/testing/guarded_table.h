@@ -36,14 +36,16 @@ class GuardedTable {
                                         "acl|log",     "acl|setuser", "acl|users",   "client",
                                         "commandlog",  "config|get",  "config|set",  "latency",
                                         "map.get",     "map.list",    "monitor",     "slowlog"};
+  // No index is made, because other threads would fill it at their own pace.
+  static constexpr Bytes kMakingIndexes[] = {"ft.create", "ft._createifnx"};
   // These run, and only their errors are compared.
   static constexpr Bytes kVarying[] = {
       // They reply random choices.
       "acl|genpass", "hrandfield", "lolwut", "randomkey", "srandmember", "zrandmember",
       "object|freq",
       // They show durations, or when the allocator and the buffers were last used.
-      "acl|log", "client|info", "client|list", "commandlog", "ft.info", "ft.profile", "info",
-      "latency", "memory", "object|idletime", "slowlog",
+      "acl|log", "client|info", "client|list", "commandlog", "info", "latency", "memory",
+      "object|idletime", "slowlog",
       // A step ends after some microseconds, or at a shard that is busy at that moment.
       "scan"};
 
@@ -77,7 +79,8 @@ class GuardedTable {
 
   static CommandSpec guarded(CommandSpec row) {
     if (row.run == nullptr) return row;
-    if ((row.flags & kMigrates) || ((row.flags & kAdmin) && !is_named(row, kHarmless))) {
+    if ((row.flags & kMigrates) || is_named(row, kMakingIndexes) ||
+        ((row.flags & kAdmin) && !is_named(row, kHarmless))) {
       row.run = run_nothing;
     } else if (row.name == "config|set") {
       row.run = run_config_set;

@@ -110,18 +110,15 @@ class PipelineTwin {
                  encode_line("ACL|SETUSER|app|on|>pw|+@all|-decr|-discard|~[^pr]*|%R~r*|&a"));
     }
     users_ = node_.server.users.all();
-    start_ = encode_line("FLUSHALL");
-    for (const StartKey& key : kStartKeys) start_ += key.line.empty() ? "" : encode_line(key.line);
+    for (const StartKey& key : kStartKeys)
+      key_requests_.push_back(key.line.empty() ? "" : encode_line(key.line));
     load_scripts();
   }
 
   // Returns what the client has received, and then the keys.
   std::string run(const PipelineCase& tried, bool in_one_piece) {
     std::string result;
-    {
-      const FrozenClock earlier(kNowS - 1);
-      administer(start_);
-    }
+    reset_keys(tried);
     const FrozenClock clock(kNowS);
     {
       SocketlessServer::Peer peer(node_);
@@ -177,6 +174,19 @@ class PipelineTwin {
     ASSERT(!has_failed);
   }
 
+  // Keys that the sequence does not name are left out, since they would take most of its time.
+  void reset_keys(const PipelineCase& tried) {
+    std::vector<Bytes> words;
+    for (const Words& request : tried.requests)
+      words.insert(words.end(), request.begin() + 1, request.end());
+    std::string requests = encode_line("FLUSHALL");
+    for (size_t i = 0; i < key_requests_.size(); i++) {
+      if (std::ranges::count(words, kStartKeys[i].name) > 0) requests += key_requests_[i];
+    }
+    const FrozenClock earlier(kNowS - 1);
+    administer(requests);
+  }
+
   // All servers of a process share their scripts and functions.
   void load_scripts() {
     std::string requests = encode({"FUNCTION", "LOAD", "REPLACE", std::string(kLibrary)});
@@ -229,7 +239,7 @@ class PipelineTwin {
   const TwinSetup setup_;
   SocketlessServer node_;
   acl::UserList users_;
-  std::string start_;  // the requests that bring the keys to their start
+  std::vector<std::string> key_requests_;  // one for each of kStartKeys
 };
 
 class PipelineTwins {

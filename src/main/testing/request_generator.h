@@ -52,12 +52,14 @@ inline Words words_in(Bytes line) {
   return words;
 }
 
-// The keys with which each sequence starts, and the group of commands that each is meant for.
+// The keys that exist before a sequence that names them, and the commands that each is meant for.
 struct StartKey {
   Bytes group, name, line;
 };
 inline constexpr StartKey kStartKeys[] = {
-    {"string", "s", "MSET|s|10|private|secret|readable|1"},
+    {"string", "s", "SET|s|10"},
+    {"string", "private", "SET|private|secret"},
+    {"string", "readable", "SET|readable|1"},
     {"string", "expired", "SET|expired|1|PX|1"},
     {"list", "l", "RPUSH|l|3|1|2"},
     {"generic", "l", "PEXPIRE|l|900000"},

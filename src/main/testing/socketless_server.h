@@ -143,7 +143,7 @@ class SocketlessServer final : private Flusher {
         server.client_pause.end();
         server.resume_clients();
       } else {
-        sleep_until([] { return false; });  // a thread of the search has the request
+        sleep_until([] { return false; });  // another thread has the request
       }
     }
     flush(peer);  // the last pushes

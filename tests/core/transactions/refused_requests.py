@@ -17,7 +17,6 @@ def wrong_arities(rows):
         yield from wrong_arities(rest[-1])
 
 
-@smoke
 def test_wrong_arity_in_pipeline(fixture: Fixture) -> None:
     for threads in (1, 2):
         with fixture.running(["--threads", threads]) as node:
