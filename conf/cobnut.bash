@@ -159,6 +159,7 @@ _cobnut_flags="
   --dbfilename
   --rdbcompression
   --rdbchecksum
+  --rdb-reader
   --stop-writes-on-bgsave-error
   --warm-restart
   --appendonly
@@ -521,6 +522,7 @@ _cobnut() {
     --syslog-facility) words="user local0 local1 local2 local3 local4 local5 local6 local7" ;;
     --rdbcompression) words="yes no" ;;
     --rdbchecksum) words="yes no" ;;
+    --rdb-reader) words="redis-7.0 redis-8.8 valkey-9.1" ;;
     --stop-writes-on-bgsave-error) words="yes no" ;;
     --appendonly) words="yes no" ;;
     --appendfsync) words="everysec always no" ;;

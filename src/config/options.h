@@ -24,6 +24,7 @@ enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class GatherClients : int { kAuto, kAlways, kNever };
 enum class ScriptKeys : int { kAll, kDeclared };
 enum class BloomKind : int { kRedis, kValkey };
+enum class RdbReader : int { kRedis70, kRedis88, kValkey91 };
 enum class NewChannels : int { kAll, kNone };
 enum class TlsAuth : int { kNo, kYes, kOptional };
 enum class TlsUser : int { kCommonName, kUri, kOff };  // what in a certificate names a user
@@ -160,6 +161,7 @@ struct Options {
   std::string dbfilename = "dump.rdb";
   bool rdbcompression = true;
   bool rdbchecksum = true;
+  RdbReader rdb_reader = RdbReader::kRedis70;
   bool stop_writes_on_bgsave_error = true;
   int64_t key_load_delay = 0;         // us for each key; negative: one for so many keys
   int64_t rdb_key_save_delay = 0;     // the same

@@ -15,6 +15,7 @@ std::string check_warm_restart(std::string& text) {
 }
 
 constexpr std::array<Bytes, 3> kFsync = {"everysec", "always", "no"};
+constexpr std::array<Bytes, 3> kRdbReaders = {"redis-7.0", "redis-8.8", "valkey-9.1"};
 constexpr std::array<Bytes, 3> kLogCorrupt = {"stop", "cut", "skip"};
 
 const Option kPersistenceTable[] = {
@@ -45,6 +46,15 @@ const Option kPersistenceTable[] = {
      .name = "rdbchecksum",
      .field = &Options::rdbchecksum,
      .doc = "End the RDB file with a checksum, which is verified at startup."},
+    {.table = "persistence",
+     .name = "rdb-reader",
+     .field = enum_field<&Options::rdb_reader>(),
+     .names = kRdbReaders,
+     .runtime = Runtime::kShared,
+     .ours = true,
+     .doc = "The server that is to read the RDB file and DUMP, and the version of Redis replicas. "
+            "It changes only streams with a field or value of 16378, 2097146 or 268435450 bytes. "
+            "redis-7.0 also suits Redis up to 8.6, and Valkey other than 9.1."},
     {.table = "persistence",
      .name = "stop-writes-on-bgsave-error",
      .field = &Options::stop_writes_on_bgsave_error,

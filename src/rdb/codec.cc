@@ -42,12 +42,18 @@ Loaded::~Loaded() {
   if (value.collection != nullptr) keyspace.heap().discard(value.collection);
 }
 
-std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes trailer) {
-  Writer out;
+std::optional<std::string> dump(const Entry& entry, int64_t now_ms, listpack::Backlen backlen,
+                                Bytes trailer) {
+  Writer out(LongTexts::kCompressed, Deadlines::kAll, backlen);
   if (!codec_of(entry.type()).save(out, entry, now_ms)) return std::nullopt;
   out.raw(trailer);
   out.finish();
   return out.take();
+}
+
+listpack::Backlen default_backlen(const Options& options) {
+  return options.rdb_reader == RdbReader::kRedis70 ? listpack::Backlen::kWide
+                                                   : listpack::Backlen::kNarrow;
 }
 
 void append_value_body(std::string& to, const Entry& entry) {

@@ -80,7 +80,11 @@ constexpr uint64_t reads(std::initializer_list<ValueType> types) {
 const Codec& codec_of(Type type);
 // The payload of DUMP; nothing: all members have expired. `trailer` follows the value, and every
 // server passes over it.
-std::optional<std::string> dump(const Entry& entry, int64_t now_ms, Bytes trailer = {});
+std::optional<std::string> dump(const Entry& entry, int64_t now_ms,
+                                listpack::Backlen backlen = listpack::Backlen::kWide,
+                                Bytes trailer = {});
+// The width for a reader that does not tell its version.
+listpack::Backlen default_backlen(const Options& options);
 // The value type and the value, uncompressed, with the expired members. load() reads it.
 void append_value_body(std::string& to, const Entry& entry);
 

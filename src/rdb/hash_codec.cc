@@ -25,7 +25,8 @@ int64_t earliest_deadline(const HashView& hash) {
   return earliest;
 }
 
-void save_as_listpack(Writer& out, const PackedHash& hash, size_t packed_bytes) {
+// Returns false, and writes nothing, if the listpack would have an ambiguous entry.
+bool save_as_listpack(Writer& out, const PackedHash& hash, size_t packed_bytes) {
   constexpr size_t kGrowthOfField = 24;  // bytes of lengths and wider integers, at most
   const Layout* const layout = hash.layout();
   const size_t bytes_max = listpack::kEmptyBytes + packed_bytes +
@@ -42,16 +43,18 @@ void save_as_listpack(Writer& out, const PackedHash& hash, size_t packed_bytes) 
              : listpack::write_entry(to, Value::parse(name_of(field, layout).bytes));
     to = listpack::write_entry(to, packed_text::read(field.value));
   }
+  const Bytes whole = listpack::finish(pack, to, size_t{2} * hash.header().fields);
+  if (listpack::has_ambiguous_entry(whole)) return false;
   out.type(ValueType::kHashListpack);
-  out.text(listpack::finish(pack, to, size_t{2} * hash.header().fields));
+  out.text(whole);
+  return true;
 }
 
 bool save_hash(Writer& out, const Entry& entry, int64_t now_ms) {
   const HashView hash(entry, now_ms);
-  if (hash.is_packed() && !entry.hash_header().is_hashtable) {
-    save_as_listpack(out, PackedHash(entry.bytes().data()), entry.bytes().size());
+  if (hash.is_packed() && !entry.hash_header().is_hashtable &&
+      save_as_listpack(out, PackedHash(entry.bytes().data()), entry.bytes().size()))
     return true;
-  }
   const size_t fields = hash.living();
   if (fields == 0) return false;
   const bool may_expire = entry.next_member_deadline_ms() != kNoDeadline;
@@ -121,9 +124,9 @@ bool load_hash2(Reader& in, HashBuilder& hash) {
 bool load_listpack_ex(Reader& in, HashBuilder& hash) {
   in.fixed<int64_t>();  // the earliest, which follows from the rest
   std::string scratch;
-  const Bytes pack = in.text(&scratch);
-  if (in.failed() || !listpack::valid(pack)) return false;
-  const View view(pack);
+  const std::optional<Bytes> pack = checked_listpack(in.text(&scratch), &scratch);
+  if (!pack) return false;
+  const View view(*pack);
   char field_digits[kIntTextMax], value_digits[kIntTextMax];
   for (size_t at = view.first(); at != view.end();) {
     const Value field = view.read(&at);

@@ -19,6 +19,7 @@ struct FileForm {
   bool summed = true;
   bool uses = false;  // the file has use_of() for each key
   Deadlines deadlines = Deadlines::kAll;
+  listpack::Backlen backlen = listpack::Backlen::kWide;
   // What the file begins with, of kFileHeaderBytes. Empty: "REDIS" and the version that its reader
   // needs, which is known only at the end.
   Bytes header;
@@ -30,7 +31,8 @@ class KeyRecords {
 
   explicit KeyRecords(const FileForm& form)
       : uses_(form.uses),
-        out_(form.compressed ? LongTexts::kLeft : LongTexts::kPlain, form.deadlines) {}
+        out_(form.compressed ? LongTexts::kLeft : LongTexts::kPlain, form.deadlines, form.backlen) {
+  }
 
   // Nothing is added if all members of the value have expired. REQUIRES: the entry is no stub.
   void add(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms);

@@ -8,9 +8,13 @@
 namespace cobnut::rdb {
 namespace {
 
+// An ambiguous element is alone in its node (list.h). As a plain node it has no backlen.
+static_assert(kListBlobBytesMax < listpack::kAmbiguousEntryBytesMin);
 void save_node(Writer& out, listpack::View pack) {
-  out.length(kNodePacked);
-  out.text(pack.pack());
+  DEBUG_ASSERT(pack.count() == 1 || !listpack::has_ambiguous_entry(pack.pack()));
+  const bool is_plain = pack.count() == 1 && listpack::has_ambiguous_entry(pack.pack());
+  out.length(is_plain ? kNodePlain : kNodePacked);
+  out.text(is_plain ? pack.get(pack.first()).bytes : pack.pack());
 }
 
 const ListNode& node_at(const char* block) { return *reinterpret_cast<const ListNode*>(block); }

@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "rdb/reader.h"
+#include "types/listpack/backlen.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -138,9 +139,17 @@ bool visit_intset(Bytes pack, const Visit& visit) {
   }
 }
 
+std::optional<Bytes> checked_listpack(Bytes pack, std::string* scratch) {
+  if (listpack::valid(pack)) return pack;
+  const Bytes wide = listpack::with_backlen(pack, listpack::Backlen::kWide, scratch);
+  return listpack::valid(wide) ? std::optional(wide) : std::nullopt;
+}
+
 bool visit_listpack(Bytes pack, const Visit& visit) {
-  if (!listpack::valid(pack)) return false;
-  const listpack::View view(pack);
+  std::string scratch;
+  const std::optional<Bytes> checked = checked_listpack(pack, &scratch);
+  if (!checked) return false;
+  const listpack::View view(*checked);
   for (size_t at = view.first(); at != view.end();)
     if (!visit(view.read(&at))) return false;
   return true;

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <string>
 
 #include "base/bytes.h"
 #include "types/listpack/listpack.h"
@@ -21,5 +23,9 @@ bool visit_zipmap(Bytes pack, const Visit& visit);
 // bytes of each u32 | integers u32 | integer ...   ascending
 bool visit_intset(Bytes pack, const Visit& visit);
 bool visit_listpack(Bytes pack, const Visit& visit);
+
+// Returns a valid listpack with the same elements, or nothing if `pack` is malformed. It reads
+// either width of backlen. The result is `pack` or a view of `scratch`, in which `pack` may lie.
+std::optional<Bytes> checked_listpack(Bytes pack, std::string* scratch);
 
 }  // namespace cobnut::rdb

@@ -13,6 +13,7 @@
 #include "memory/large.h"
 #include "rdb/codec.h"
 #include "rdb/outline.h"
+#include "rdb/packs.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_listpack.h"
 
@@ -40,10 +41,14 @@ void save_raw_id(Writer& out, StreamId id) {
   out.fixed(std::byteswap(id.seq));
 }
 
+// The width is a part of the gap, since a FrozenValue fills gaps with writers of its own.
+template <listpack::Backlen kBacklen>
 void fill_entries(Writer& out, const Gap& gap) {
   out.length(kRawIdBytes);
   save_raw_id(out, gap.first);
-  out.text(listpack_of({gap.first, const_cast<char*>(gap.block)}));
+  std::string pack = listpack_of({gap.first, const_cast<char*>(gap.block)});
+  const bool is_wide = kBacklen == listpack::Backlen::kWide;
+  out.text(is_wide ? Bytes(pack) : listpack::with_backlen(pack, kBacklen, &pack));
 }
 
 void fill_pending(Writer& out, const Gap& gap) {
@@ -192,9 +197,9 @@ bool load_blocks(Reader& in, StreamValue& stream) {
   std::string id_scratch, pack_scratch;
   for (size_t i = 0; i < blocks; i++) {
     const Bytes first = in.text(&id_scratch);
-    const Bytes pack = in.text(&pack_scratch);
-    if (in.failed() || first.size() != kRawIdBytes || !listpack::valid(pack)) return false;
-    if (!stream.add_block(id_of(first), pack)) return false;
+    const std::optional<Bytes> pack = checked_listpack(in.text(&pack_scratch), &pack_scratch);
+    if (!pack || first.size() != kRawIdBytes || !stream.add_block(id_of(first), *pack))
+      return false;
     if (stream.plain_depth() != 0) in.forget_read();
   }
   return !in.failed();
@@ -364,6 +369,16 @@ bool load_stream(Reader& in, ValueType type, const Options&, Loaded& loaded) {
   return true;
 }
 
+// Calls `use` with an empty stream that belongs to no shard, and then frees the stream.
+void with_scratch_stream(const std::function<void(StreamValue&)>& use) {
+  CollectionHeap heap(large_allocator(AllocatorKind::kPooled));
+  auto* const stream = new StreamValue(heap);
+  use(*stream);
+  heap.discard(stream);
+  while (heap.free_step()) {
+  }
+}
+
 }  // namespace
 
 void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
@@ -374,8 +389,10 @@ void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
   out.type(is_extended ? ValueType::kStreamListpacks5 : ValueType::kStreamListpacks2);
   if (is_extended) out.needs_version(kVersionExtendedStreams);
   out.length(stream.blocks());
+  using enum listpack::Backlen;
+  const auto fill = out.backlen() == kWide ? fill_entries<kWide> : fill_entries<kNarrow>;
   for (auto block = stream.block_index().first(); block; block.next()) {
-    at_gap({.write = fill_entries,
+    at_gap({.write = fill,
             .block = block->data,
             .first = block->first,
             .compressed_bytes = block->is_compressed() ? block->header().capacity : 0});
@@ -393,16 +410,23 @@ void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
 
 std::string stream_fallback(Bytes body) {
   ASSERT(is_extended_stream(body));
-  CollectionHeap heap(large_allocator(AllocatorKind::kPooled));
-  auto* const stream = new StreamValue(heap);
-  Reader in(body.substr(1));
-  ASSERT(read_stream(in, ValueType::kStreamListpacks5, *stream));
   Writer out(LongTexts::kPlain, Deadlines::kNone);
-  write_stream(out, *stream);
-  heap.discard(stream);
-  while (heap.free_step()) {
-  }
+  with_scratch_stream([&](StreamValue& stream) {
+    Reader in(body.substr(1));
+    ASSERT(read_stream(in, ValueType::kStreamListpacks5, stream));
+    write_stream(out, stream);
+  });
   return out.take();
+}
+
+void visit_stream_entries(Bytes body,
+                          const std::function<void(const StreamValue&, Bytes groups)>& visit) {
+  with_scratch_stream([&](StreamValue& stream) {
+    Reader in(body);
+    const auto type = static_cast<ValueType>(in.byte());
+    ASSERT(load_blocks(in, stream) && load_metadata(in, type, stream));
+    visit(stream, in.raw(in.left()));
+  });
 }
 
 const Codec kStreamCodec = {

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "rdb/format.h"
+#include "types/listpack/backlen.h"
 #include "types/listpack/listpack.h"
 
 namespace cobnut::rdb {
@@ -35,14 +36,17 @@ class Writer {
 
   // To compress takes long, and kPlain takes more bytes. With kLeft somebody else does it later.
   explicit Writer(LongTexts long_texts = LongTexts::kCompressed,
-                  Deadlines deadlines = Deadlines::kAll)
-      : long_texts_(long_texts), deadlines_(deadlines) {}
+                  Deadlines deadlines = Deadlines::kAll,
+                  listpack::Backlen backlen = listpack::Backlen::kWide)
+      : long_texts_(long_texts), deadlines_(deadlines), backlen_(backlen) {}
 
   // Goes on at the end of `written`, which take() gives back.
   Writer(std::string written, LongTexts long_texts)
       : out_(std::move(written)), long_texts_(long_texts), deadlines_(Deadlines::kAll) {}
 
   Deadlines deadlines() const { return deadlines_; }
+  // The width that the reader expects. Only streams need it: other types avoid ambiguous entries.
+  listpack::Backlen backlen() const { return backlen_; }
 
   // A record of a key has the key's name after the type of its value, which follows.
   void name_of_next(Bytes name) { name_ = name; }
@@ -97,6 +101,7 @@ class Writer {
   uint16_t version_ = kVersionWritten;
   LongTexts long_texts_;
   Deadlines deadlines_;
+  listpack::Backlen backlen_ = listpack::Backlen::kWide;
 };
 
 }  // namespace cobnut::rdb

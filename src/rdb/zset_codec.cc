@@ -46,7 +46,7 @@ void visit_members(const Entry& entry, int64_t now_ms, const Visit& visit) {
 }
 
 bool save_zset(Writer& out, const Entry& entry, int64_t now_ms) {
-  if (large_of(entry) == nullptr) {
+  if (large_of(entry) == nullptr && !listpack::has_ambiguous_entry(View(entry.bytes()).pack())) {
     out.type(ValueType::kZsetListpack);
     std::string restored;
     out.text(zset::restore_repeated_scores(View(entry.bytes()).pack(), &restored));

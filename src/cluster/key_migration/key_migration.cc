@@ -19,6 +19,7 @@
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
 #include "peer/blocking_link.h"
+#include "rdb/ambiguous_stream.h"
 #include "rdb/codec.h"
 #include "rdb/format.h"
 #include "server_state/cluster_errors.h"
@@ -57,7 +58,8 @@ std::string valkey_payload(Bytes payload, const Entry& entry, int64_t now_ms) {
 
 // Returns nullopt if all members of the value have expired.
 std::optional<Copy> copy_to_migrate(const Key& key, const Entry& entry, int64_t now_ms) {
-  std::optional<std::string> payload = rdb::dump(entry, now_ms, trailer_of(entry));
+  std::optional<std::string> payload =
+      rdb::dump(entry, now_ms, listpack::Backlen::kWide, trailer_of(entry));
   if (!payload) return std::nullopt;
   const int64_t expiry_ms = entry.expiry_ms();
   const int64_t ttl_ms = expiry_ms == kNoExpiry ? 0 : std::max<int64_t>(expiry_ms - now_ms, 1);
@@ -237,7 +239,7 @@ class Transfer {
     std::span<const Key> loaded;
     while (!(loaded.empty() && left.empty()) && link_.is_open() && may_go_on()) {
       if (loaded.empty()) loaded = read_ahead(shard, left, ahead);
-      restore(restore(serialize(shard, loaded)));
+      restore(restore(adapt_streams(serialize(shard, loaded))));
     }
   }
 
@@ -280,6 +282,33 @@ class Transfer {
       }
     });
     return copies;
+  }
+
+  // A target accepts a stream with the wrong width of backlen, and crashes when it reads it. So it
+  // is asked for its version if a stream depends on that. Without an answer the stream stays here.
+  std::vector<Copy> adapt_streams(std::vector<Copy> copies) {
+    std::vector<Copy> adapted;
+    for (Copy& copy : copies) {
+      if (rdb::is_ambiguous_stream(copy.payload)) {
+        if (!target_info_ && !read_target_info()) continue;
+        copy.payload = rdb::payload_for_server(copy.payload, *target_info_);
+      }
+      adapted.push_back(std::move(copy));
+    }
+    return link_.is_open() ? std::move(adapted) : std::vector<Copy>();
+  }
+
+  bool read_target_info() {
+    constexpr ReplyLimits kInfoLimits = {.bulk_bytes_max = 1 << 20};
+    const Bytes argv[] = {"INFO", "server"};
+    if (!link_.is_open()) return false;
+    link_.add(argv);
+    if (!link_.flush()) return fail(err::kMigrateWrite);
+    const std::optional<ParsedReply> info = link_.read_reply(kInfoLimits);
+    if (!info) return fail(err::kMigrateRead);
+    if (!info->is(ParsedReply::Kind::kBulk)) return fail_by_target("-" + std::string(info->text));
+    target_info_ = info->text;
+    return true;
   }
 
   // Sends RESTORE for each copy. Returns the refused ones that can be retried in Valkey's form.
@@ -348,6 +377,7 @@ class Transfer {
   ByShard wanted_;
   ByShard stored_;    // the keys that the target has stored, and that are to be removed here
   ByShard in_doubt_;  // sent, but the target has neither confirmed nor refused them
+  std::optional<std::string> target_info_;  // its reply to INFO server
   std::string error_;
 };
 

@@ -20,7 +20,8 @@ namespace {
 void cmd_dump(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!found) return cx.reply.null();
-  const std::optional<std::string> payload = rdb::dump(*found.entry, cx.keys.expiry_cutoff_ms());
+  const std::optional<std::string> payload = rdb::dump(
+      *found.entry, cx.keys.expiry_cutoff_ms(), rdb::default_backlen(cx.server.options.current()));
   payload ? cx.reply.bulk(*payload) : cx.reply.null();
 }
 

@@ -70,6 +70,10 @@ Table table_of(const std::vector<PrefixEstimate>& estimates, bool has_source_siz
 }
 
 void report_warnings(const MemoryEstimate& estimate, Section& section) {
+  std::vector<std::string> unreadable;
+  for (const std::string& key : estimate.unreadable_keys) unreadable.push_back(name_text(key));
+  if (!unreadable.empty())
+    section.obstacle("Cobnut cannot decode the value of " + listed(unreadable) + ".");
   if (!estimate.prefixes.back().bytes_here)
     section.not_checked("The values of a prefix could not be read, so its memory is unknown.");
   std::vector<std::string> gone, doubtful;

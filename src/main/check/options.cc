@@ -7,6 +7,7 @@
 #include "config/redis_conf.h"
 #include "main/check/translation.h"
 #include "main/check/users.h"
+#include "types/listpack/backlen.h"
 
 namespace cobnut::check {
 namespace {
@@ -22,6 +23,16 @@ int64_t databases_in_use(const Node& node) {
     if (db && *db < INT64_MAX) count = std::max(count, *db + 1);
   }
   return count;
+}
+
+// A rollback needs files that the source can read.
+void take_rdb_reader(const Node& node, Translation& translation) {
+  if (node.info().contains("cobnut_version")) return;
+  const listpack::Backlen backlen = node.is_valkey()
+                                        ? listpack::backlen_of_valkey(node.info("valkey_version"))
+                                        : listpack::backlen_of_redis(node.info("redis_version"));
+  if (backlen == listpack::Backlen::kNarrow)
+    translation.take("rdb-reader", node.is_valkey() ? "valkey-9.1" : "redis-8.8");
 }
 
 // Managed services refuse CONFIG, but their INFO has the most important options.
@@ -42,6 +53,7 @@ void take_info(const Node& node, Translation& translation) {
 // Cobnut's own options name its archive, its stores and its peers, which a trial must not use.
 Status read_options(Node& node, Translation& translation, Section& section) {
   take_info(node, translation);
+  take_rdb_reader(node, translation);
   Result<Answer> pairs = node.ask({"CONFIG", "GET", "*"});
   RETURN_IF_ERROR(pairs);
   if (pairs->is_error()) section.refused("Most options", "CONFIG GET", *pairs);

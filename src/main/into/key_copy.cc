@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "rdb/ambiguous_stream.h"
 
 namespace cobnut::into {
 namespace {
@@ -20,6 +21,16 @@ Error refusal_of(Bytes key, const Answer& answer) {
   constexpr size_t kKeyBytesShown = 128;
   return Error{"the target refuses the key '" + printable(key, kKeyBytesShown) +
                "': " + printable(answer.text)};
+}
+
+// The payload of an ambiguous stream depends on the version of the node that gets it.
+Status adapt_stream(Target& target, Bytes key, std::string& payload) {
+  if (!rdb::is_ambiguous_stream(payload)) return Ok{};
+  Result<Answer> info = target.call(key_slot(key), {"INFO", "server"});
+  RETURN_IF_ERROR(info);
+  if (info->is_error()) return refusal_of(key, *info);
+  payload = rdb::payload_for_server(payload, info->text);
+  return Ok{};
 }
 
 }  // namespace
@@ -153,6 +164,7 @@ Status KeyCopy::restore(SourceServer& source, const std::vector<Candidate>& cand
       tally_.add(each.key, Fate::kExpired);
       continue;
     }
+    RETURN_IF_ERROR(adapt_stream(target_, each.key, payload));
     bytes += std::ssize(payload);
     Words words = {"RESTORE", each.key, to_text(each.expiry_ms), "", "ABSTTL"};
     words[3] = std::move(payload);

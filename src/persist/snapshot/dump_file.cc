@@ -169,7 +169,8 @@ rdb::FileForm dump_form(const Options& options) {
   return {.compressed = options.rdbcompression,
           .summed = options.rdbchecksum,
           .uses = policy.ends_with("lru") || policy.ends_with("lfu") || policy.ends_with("lrm") ||
-                  std::ranges::any_of(options.maps, goes_by_uses)};
+                  std::ranges::any_of(options.maps, goes_by_uses),
+          .backlen = rdb::default_backlen(options)};
 }
 
 std::string dump_path(const Options& options) {

@@ -320,6 +320,7 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
   const Options& options = server_.options.current();
   rdb::FileForm form = dump_form(options);
   form.deadlines = order.deadlines;
+  form.backlen = order.backlen.value_or(form.backlen);
   form.header = order.header;
   reserve_ = snapshot_reserve(options, server_.aof);
   auto snapshot = std::make_shared<SyncSnapshot>(order.on_change);

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +23,7 @@ class SyncSnapshot {
  public:
   struct Request {
     rdb::Deadlines deadlines = rdb::Deadlines::kAll;
+    std::optional<listpack::Backlen> backlen;  // If it is unknown, rdb-reader decides.
     Bytes header;  // as FileForm has it. REQUIRES: it lives as long as the process
     // What the file contains. A tool may want less than a replica.
     bool with_keys = true, with_functions = true;

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "command_api/changes/record_content.h"
 #include "command_api/table.h"
+#include "rdb/ambiguous_stream.h"
 #include "rdb/crc64.h"
 #include "rdb/format.h"
 #include "rdb/member_deadlines.h"
@@ -141,7 +142,8 @@ void Converter::convert(Bytes records) {
 void Converter::convert(const Record& record, bool more) {
   const bool is_value = record.kind == Record::Kind::kValue;
   const bool has_deadlines = is_value && rdb::has_deadlines(record.value);
-  if ((more || has_deadlines || record.has_map_ttl) && !in_transaction_) {
+  const bool is_ambiguous = is_value && rdb::is_ambiguous_stream(record.value);
+  if ((more || has_deadlines || is_ambiguous || record.has_map_ttl) && !in_transaction_) {
     command({"MULTI"});
     in_transaction_ = true;
   }
@@ -149,6 +151,8 @@ void Converter::convert(const Record& record, bool more) {
   if (record.has_map_ttl) command({"PING", rdb::kMapTtlAux});
   if (has_deadlines) {
     write_timed_value(record);
+  } else if (is_ambiguous) {
+    write_ambiguous_stream(record);
   } else if (is_value && rdb::is_extended_stream(record.value)) {
     write_extended_stream(record);
   } else if (record.kind == Record::Kind::kRename) {
@@ -198,6 +202,16 @@ void Converter::write_extended_stream(const Record& record) {
   restore(kFallbackMark, rdb::stream_fallback(record.value));
   if (record.has_map_ttl) command({"PING", rdb::kMapTtlAux});
   restore(kStreamMark, std::string(record.value));
+}
+
+void Converter::write_ambiguous_stream(const Record& record) {
+  const auto restore = [&](Bytes body) {
+    Record part = record;
+    part.value = body;
+    rdb::is_extended_stream(body) ? write_extended_stream(part) : write_value(part, body);
+  };
+  const auto run = [this](std::span<const Bytes> argv) { command(argv); };
+  if (!rdb::rebuild_stream(record.key, record.value, restore, run)) restore(record.value);
 }
 
 void Converter::write_with_scores(std::span<const Bytes> argv) {

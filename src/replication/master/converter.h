@@ -4,6 +4,8 @@
 //   - A whole value is sent as RESTORE key ms payload REPLACE ABSTTL, in a format that every server
 //     since Redis 7.0 reads. That format has no member TTLs, so one command follows for each expiry
 //     time.
+//   - No payload of a stream with an ambiguous entry suits every server (listpack/backlen.h). Such
+//     a stream is restored without its entries. XADD then adds each, and XSETID sets the counters.
 //   - A rename is sent as RENAME, RENAMENX or MOVE. The records that the AOF gets for it are
 //     skipped.
 //   - Several commands that must be atomic are wrapped in MULTI and EXEC.
@@ -24,8 +26,8 @@
 //   - A score such as 0x10 is sent in decimal, because Valkey 9 reads no other notation.
 //   - The copies that an AOF compaction writes are not sent.
 //
-// Memory: a value with member TTLs or an extended stream is rebuilt, so one such value at a time is
-// in memory twice. All other long strings go to the sink without a copy.
+// Memory: a value with member TTLs is rebuilt, and so is an extended or ambiguous stream. One such
+// value at a time is in memory twice. All other long strings go to the sink without a copy.
 //
 // Owner: one thread at a time. It reads no clock and no option.
 #pragma once
@@ -98,6 +100,7 @@ class Converter {
   void write_command(std::span<const Bytes> argv);
   void write_with_scores(std::span<const Bytes> argv);
   void write_rename(const Record& record);
+  void write_ambiguous_stream(const Record& record);
   void write_value(const Record& record, Bytes body);
   void write_extended_stream(const Record& record);
   void write_stream_command(std::span<const Bytes> argv);

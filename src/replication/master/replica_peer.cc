@@ -44,6 +44,7 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     if (equal_ignore_case(value, "rdb-channel-repl")) kind = std::min(kind, Kind::kRedis);
   } else if (is("version")) {
     says_version = true;
+    backlen_of_version = listpack::backlen_of_valkey(value);
     const std::optional<int64_t> major = parse_int(value.substr(0, value.find('.')));
     if (major.value_or(0) >= kValkeyWithFieldDeadlines) kind = std::min(kind, Kind::kValkey);
   } else if (is("set-cluster-node-id")) {
@@ -84,6 +85,12 @@ rdb::Deadlines ReplicaPeer::deadlines() const {
     default:
       return rdb::Deadlines::kNone;
   }
+}
+
+std::optional<listpack::Backlen> ReplicaPeer::backlen() const {
+  if (kind == Kind::kCobnut) return listpack::Backlen::kWide;
+  if (kind == Kind::kRedis88) return listpack::Backlen::kNarrow;
+  return says_version ? std::optional(backlen_of_version) : std::nullopt;
 }
 
 Bytes ReplicaPeer::header() const {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -33,6 +34,7 @@ struct ReplicaPeer {
   std::string node_id;           // Only Valkey 9 in a cluster sends its node id.
   Kind kind = Kind::kOlder;
   bool says_version = false;
+  listpack::Backlen backlen_of_version = listpack::Backlen::kWide;
   FeatureSet announced = 0;      // The features whose capabilities the replica has sent.
   bool knows_eof = false;        // The replica accepts a snapshot that ends with an EOF mark.
   bool knows_continue = false;   // The replica accepts a new replication id in +CONTINUE.
@@ -65,6 +67,8 @@ struct ReplicaPeer {
   FeatureSet fallbacks() const;
   std::string end_of_psync_reply() const;
   rdb::Deadlines deadlines() const;
+  // Returns nothing for a Redis of an unknown version, and for a tool that fetches a file.
+  std::optional<listpack::Backlen> backlen() const;
   Bytes header() const;  // Returns the first bytes of a snapshot for this replica.
 
  private:

@@ -12,7 +12,7 @@ namespace cobnut::replication {
 Replicas::~Replicas() { ASSERT(links_.empty()); }
 
 Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
-  return {peer.kind, !peer.filters, peer.wants_functions};
+  return {peer.kind, peer.backlen(), !peer.filters, peer.wants_functions};
 }
 
 // -- a new one
@@ -100,6 +100,7 @@ void Replicas::give_snapshots() {
   const ReplicaPeer& first = waiting_.front()->peer();
   requested_ = form_of(first);
   host_.request_snapshot({.deadlines = first.deadlines(),
+                          .backlen = first.backlen(),
                           .header = first.header(),
                           .with_keys = requested_->with_keys,
                           .with_functions = requested_->with_functions});

@@ -117,6 +117,7 @@ class Replicas final : private ReplicaLink::Owner {
   // The format and contents of a snapshot. Replicas with equal Forms can share one snapshot.
   struct Form {
     ReplicaPeer::Kind kind;
+    std::optional<listpack::Backlen> backlen;
     bool with_keys, with_functions;
     bool operator==(const Form&) const = default;
   };

@@ -232,9 +232,9 @@ void List::replace_in_plain(Location location, const Element& element) {
   ListNode* node = location.node;
   const View view = node->view();
   const size_t old_bytes = view.next(location.at) - location.at;
-  const bool stays =
-      view.bytes() - old_bytes + element.bytes() <= pack_bytes_max() || view.stored_count() == 1;
-  if (!stays) {
+  const bool may_share = view.bytes() - old_bytes + element.bytes() <= pack_bytes_max() &&
+                         !may_be_ambiguous(element.bytes());
+  if (!may_share && view.stored_count() > 1) {
     splice(node, location.at, 1, listpack::Nothing());
     return insert_into_plain({node, location.at}, element);
   }

@@ -2,8 +2,9 @@
 // list-max-listpack-size (8 KiB by default). The first and the last node are kept separately, so a
 // push or a pop changes only one node and a count. The other nodes are in a tree ordered by element
 // index (node_tree.h). So LINDEX, LSET and LINSERT take O(log n), and move at most the bytes of one
-// node. An element that is too large for a node gets its own node. The overhead is 48 + 7 bytes per
-// node, and 2 bytes per element.
+// node. An element that is too large for a node gets its own node. So does an ambiguous one
+// (backlen.h), which a file can then hold as a plain node. The overhead is 48 + 7 bytes per node,
+// and 2 bytes per element.
 //
 // Inner nodes may be compressed (list_compression.cc). The first and the last node never are.
 // Owner: the thread that holds the shard.
@@ -13,6 +14,7 @@
 
 #include "keyspace/compression/compressible.h"
 #include "types/list/node_tree.h"
+#include "types/listpack/backlen.h"
 #include "types/listpack/listpack.h"
 
 namespace cobnut {
@@ -77,7 +79,8 @@ class List final : public CompressibleCollection {
   // Returns true if adopt() may take this listpack as a node. As in Redis, the limit does not count
   // the node's header here.
   bool fits_a_node(listpack::View pack) const {
-    return pack.bytes() <= limit_.bytes && pack.count() <= limit_.elements && pack.count() > 0;
+    return pack.bytes() <= limit_.bytes && pack.count() <= limit_.elements && pack.count() > 0 &&
+           (pack.count() == 1 || !listpack::has_ambiguous_entry(pack.pack()));
   }
   void push(ListEnd end, const listpack::Element& element);
   // Inserts the element before `location`.
@@ -109,9 +112,12 @@ class List final : public CompressibleCollection {
   bool fits_one_node(const Limit& limit) const;
 
   size_t pack_bytes_max() const { return limit_.bytes - sizeof(ListNode); }
+  // The longer ambiguous entries exceed every limit of a node.
+  static bool may_be_ambiguous(size_t bytes) { return bytes == listpack::kAmbiguousEntryBytesMin; }
   bool fits(const ListNode* node, size_t bytes, size_t elements = 1) const {
     return node->pack_bytes() + bytes <= pack_bytes_max() &&
-           node->elements() + elements <= limit_.elements;
+           node->elements() + elements <= limit_.elements && !may_be_ambiguous(bytes) &&
+           !may_be_ambiguous(node->pack_bytes() - listpack::kEmptyBytes);
   }
   ListNode* node_with_room(ListEnd end, size_t bytes);
   size_t room_for_new(size_t bytes) const;

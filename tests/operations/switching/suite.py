@@ -7,12 +7,13 @@ import functools
 from tests.harness import Runner, Suite, conda
 from tests.harness.runner import tests_in
 
-from . import configuration, estimates, groups_and_ttls, indexes, keys, limits, permissions, servers, unsupported, usage
+from . import (configuration, estimates, groups_and_ttls, indexes, keys, limits, permissions, servers, undecodable,
+               unsupported, usage)
 from .fixture import REDIS_8, VALKEY_9, SwitchingFixture
 
 SUITE = Suite(__doc__,
               tests_in(servers, usage, configuration, permissions, keys, estimates, groups_and_ttls, limits,
-                       unsupported, indexes),
+                       unsupported, undecodable, indexes),
               jobs=2, seconds=60, long_options="--conda")
 
 

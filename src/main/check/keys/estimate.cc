@@ -75,7 +75,9 @@ class PrefixTrial {
     if (value.body.empty() && value.other_bytes == 0) return;
     std::optional<std::string> name;
     if (!value.body.empty()) {
-      name = trial_.add(key, value);
+      bool is_malformed = false;
+      name = trial_.add(key, value, &is_malformed);
+      if (is_malformed) whole_.unreadable_keys.push_back(key.name);
       if (!name) return;
     }
     if (value.expiry_ms != kNoExpiry) whole_.expiry_times.push_back(value.expiry_ms);

@@ -22,9 +22,10 @@ struct PrefixEstimate {
 struct MemoryEstimate {
   // The last one is the total. Only it includes the memory of an empty server.
   std::vector<PrefixEstimate> prefixes;
-  std::vector<double> bytes_by_master;     // the memory here, without tables and unknown prefixes
-  std::vector<int64_t> expiry_times;       // examples
-  std::vector<std::string> doubtful_keys;  // See FetchedValue::is_doubtful.
+  std::vector<double> bytes_by_master;       // the memory here, without tables and unknown prefixes
+  std::vector<int64_t> expiry_times;         // examples
+  std::vector<std::string> doubtful_keys;    // See FetchedValue::is_doubtful.
+  std::vector<std::string> unreadable_keys;  // Their values cannot be decoded.
 };
 
 Result<MemoryEstimate> estimate_memory(const Census& census, ValueReader& reader);

@@ -96,10 +96,14 @@ std::optional<TrialKeyspace::Weight> TrialKeyspace::weigh(rdb::Reader& in, uint8
 
 // Keys of several databases may have the same name. Then the later one gets another name of about
 // the same length.
-std::optional<std::string> TrialKeyspace::add(const SampledKey& key, const FetchedValue& value) {
+std::optional<std::string> TrialKeyspace::add(const SampledKey& key, const FetchedValue& value,
+                                              bool* is_malformed) {
   rdb::Loaded loaded(keyspace_);
   loaded.plain_depths.list = list_depth_of(options_, value.scale > 1);
-  if (!rdb::load(value.body, value.scale > 1 ? unpacked_ : options_, loaded)) return std::nullopt;
+  if (!rdb::load(value.body, value.scale > 1 ? unpacked_ : options_, loaded)) {
+    *is_malformed = !loaded.empty;
+    return std::nullopt;
+  }
   std::string name = key.name;
   while (keyspace_.stored(0, Key(Bytes(name)))) {
     const std::string number = std::to_string(renamed_++);

@@ -26,8 +26,10 @@ class TrialKeyspace {
   // Reads a value, drops it, and returns about its memory. Nothing: it is malformed. A part of a
   // large collection is not packed, however small it is.
   std::optional<Weight> weigh(rdb::Reader& in, uint8_t type, bool is_part);
-  // Returns the name under which the key is stored. Nothing: the value is malformed or empty.
-  std::optional<std::string> add(const SampledKey& key, const FetchedValue& value);
+  // Returns the name under which the key is stored. Nothing: the value is empty, or malformed,
+  // which sets `is_malformed`.
+  std::optional<std::string> add(const SampledKey& key, const FetchedValue& value,
+                                 bool* is_malformed);
   // Returns the memory of a key that was added, without its place in the hash table.
   size_t bytes_of(Bytes name);
   // Returns the same for a value with `scale` times its elements.
