@@ -7,8 +7,9 @@ namespace cobnut::archive {
 namespace {
 
 constexpr uint64_t kRequestsMax = 16;
-constexpr uint64_t kPiecesPerChildLeast = 8;  // A child process takes some milliseconds to start.
-constexpr int64_t kLargeRequestsMax = 3;      // Each of them may hold 9 MiB.
+// A child process takes some milliseconds to start, which only several small pieces are worth.
+constexpr uint64_t kPiecesPerChildLeast = 8;
+constexpr size_t kLargeRequestsMax = 4;  // Each of them may hold 9 MiB.
 
 }  // namespace
 
@@ -20,7 +21,7 @@ PieceReader::PieceReader(OpenBucket open, const std::string& shard,
     if (run.count > 0) unrequested_.push_back(run);
     pieces += run.count;
   }
-  requests_max_ = std::clamp<uint64_t>(pieces / kPiecesPerChildLeast, 1, kRequestsMax);
+  small_requests_max_ = std::clamp<uint64_t>(pieces / kPiecesPerChildLeast, 1, kRequestsMax);
 }
 
 Result<std::optional<std::string>> PieceReader::get(const PieceId& id) {
@@ -35,11 +36,12 @@ Result<std::optional<std::string>> PieceReader::get(const PieceId& id) {
 }
 
 void PieceReader::request_ahead() {
-  while (!unrequested_.empty() && requests_.size() < requests_max_) {
+  while (!unrequested_.empty() && requests_.size() < kRequestsMax) {
     PieceRun& run = unrequested_.front();
     const bool is_large = listed_.large.contains(run.first);
-    if (is_large && std::ranges::count(requests_, true, &Request::is_large) == kLargeRequestsMax)
-      return;
+    const auto alike =
+        static_cast<size_t>(std::ranges::count(requests_, is_large, &Request::is_large));
+    if (alike == (is_large ? kLargeRequestsMax : small_requests_max_)) return;
     requests_.push_back({idle_bucket(is_large), is_large});
     requests_.back().bucket->prefetch(prefix_ + run.first.name());
     run.first.number++;

@@ -1,6 +1,7 @@
 // PieceReader fetches pieces in a known order, several at once. A day's stream has thousands of
-// small pieces, so one request at a time would spend minutes on round trips. Each request has a
-// child process of its own, which holds the object until the caller takes it. Owner: one thread.
+// small pieces, so one request at a time would spend minutes on round trips. Large pieces overlap
+// too, since one connection does not fill a network. Each request has a child process of its own,
+// which holds the object until the caller takes it. Owner: one thread.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +40,7 @@ class PieceReader {
   const std::string prefix_;
   const ListedPieces& listed_;
   std::deque<PieceRun> unrequested_;
-  size_t requests_max_ = 1;
+  size_t small_requests_max_ = 1;
   std::deque<Request> requests_;
   // Large pieces have children of their own, so that only these few need much memory.
   std::vector<std::unique_ptr<Bucket>> idle_small_, idle_large_;

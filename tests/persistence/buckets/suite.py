@@ -5,9 +5,9 @@ rclone and SeaweedFS come from PATH, or from conda-forge if micromamba is there.
 from tests.harness import Runner, Suite, s3
 from tests.harness.runner import tests_in
 
-from . import archiving, bad_days, credentials, transfers
+from . import archiving, bad_days, credentials, large_restores, transfers
 
-SUITE = Suite(__doc__, tests_in(transfers, credentials, archiving, bad_days), jobs=3, seconds=30)
+SUITE = Suite(__doc__, tests_in(transfers, credentials, archiving, bad_days, large_restores), jobs=3, seconds=30)
 
 
 def main() -> int:
