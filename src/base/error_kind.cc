@@ -18,6 +18,7 @@ constexpr ErrorPrefix kErrorPrefixes[] = {
     {"OOM command not allowed when map ", ErrorKind::kMapFull},
     {"OOM the index ", ErrorKind::kIndexMemory},
     {"OOM there is no memory for the stack ", ErrorKind::kResources},
+    {"OOM the command needs more memory ", ErrorKind::kResources},
     {"OOM the cold ", ErrorKind::kClient},  // These two would not fit into an empty server either.
     {"OOM the value would take ", ErrorKind::kClient},
     {"OOM ", ErrorKind::kMemory},

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "memory/process_memory.h"
+#include "memory/reservation.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -11,7 +11,7 @@ void cut_if_draws_cannot_fit(Output& output, size_t count) {
   constexpr Bytes kEmptyMember = "$0\r\n\r\n";
   constexpr size_t kBeyondAnyMemory = size_t{1} << 56;  // keeps the product from overflowing
   const size_t bytes = std::min(count, kBeyondAnyMemory) * kEmptyMember.size();
-  if (bytes > Output::kLongOutput && !can_spare_memory(bytes)) output.cut();
+  if (bytes > Output::kLongOutput && !MemoryReservation().take(bytes)) output.cut();
 }
 
 bool may_draw_more(Context& cx) {

@@ -1,10 +1,15 @@
 #include "memory/memory_limit.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 
+#include "base/cgroup.h"
 #include "base/clock.h"
 #include "base/machine_memory.h"
 #include "base/mutex.h"
+#include "base/numbers.h"
 
 namespace cobnut {
 namespace {
@@ -17,12 +22,40 @@ struct LastMemoryLimit {
 
 std::string whole_megabytes(uint64_t bytes) { return std::to_string(bytes >> 20) + " MB"; }
 
+Descriptor open_cgroup_memory_stat(const std::string& root) {
+  if (cgroup_memory_limit(root) == UINT64_MAX) return {};
+  const CgroupDirectories directories = cgroup_directories(root, "memory");
+  for (const std::string& directory : directories.version2) {
+    Descriptor file(open((directory + "/memory.stat").c_str(), O_RDONLY | O_CLOEXEC));
+    if (file.is_open()) return file;
+  }
+  return {};
+}
+
+}  // namespace
+
 std::string memory_limit_text(MemoryLimit limit) {
   return (limit.is_of_cgroup ? "the container's limit of " : "the machine's memory of ") +
          whole_megabytes(limit.bytes);
 }
 
-}  // namespace
+CgroupKernelMemory::CgroupKernelMemory(const std::string& root)
+    : stat_(open_cgroup_memory_stat(root)) {}
+
+uint64_t CgroupKernelMemory::bytes() const {
+  char buffer[4096];  // lines of a name and a number
+  const ssize_t length = stat_.is_open() ? pread(stat_.get(), buffer, sizeof buffer, 0) : 0;
+  const Bytes lines(buffer, static_cast<size_t>(std::max<ssize_t>(length, 0)));
+  uint64_t sum = 0;
+  for (const Bytes name :
+       {"\nsock ", "\nkernel_stack ", "\npagetables ", "\nslab_unreclaimable "}) {
+    const size_t at = lines.find(name);
+    if (at == Bytes::npos) continue;
+    const Bytes rest = lines.substr(at + name.size());
+    sum += parse_uint(rest.substr(0, rest.find('\n'))).value_or(0);
+  }
+  return sum;
+}
 
 MemoryLimit read_memory_limit() {
   const uint64_t bytes = available_memory();

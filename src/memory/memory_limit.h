@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "base/descriptor.h"
+
 namespace cobnut {
 
 struct MemoryLimit {
@@ -15,7 +17,19 @@ struct MemoryLimit {
 
 // A container can be resized while it runs, so this reads the files of the cgroups again.
 MemoryLimit read_memory_limit();
-MemoryLimit recent_memory_limit();  // at most a second old
+MemoryLimit recent_memory_limit();                 // at most a second old
+std::string memory_limit_text(MemoryLimit limit);  // such as "the container's limit of 256 MB"
+
+// The memory of the kernel that a cgroup of version 2 counts and cannot reclaim. Most of it is the
+// buffers of sockets, which version 1 does not count towards the limit.
+class CgroupKernelMemory {
+ public:
+  explicit CgroupKernelMemory(const std::string& root);  // `root` goes before /proc and /sys
+  uint64_t bytes() const;  // one system call, or none without such a cgroup and a limit
+
+ private:
+  Descriptor stat_;
+};
 
 struct MemoryWarning {
   std::string finding, advice;

@@ -7,14 +7,10 @@
 #include <cstdint>
 
 #include "base/bytes.h"
-#include "base/machine_memory.h"
 #include "base/numbers.h"
 
 namespace cobnut {
 namespace {
-
-constexpr size_t kSpareAddresses = 64 << 20;  // bytes
-constexpr uint64_t kSpareShare = 64;          // 1/64 of the machine's or the container's memory
 
 struct Resident {  // bytes
   size_t all = 0;
@@ -35,14 +31,6 @@ Resident read_resident() {
   return {.all = next(), .of_files = next()};
 }
 
-bool can_map(size_t bytes) {
-  void* const mapped =
-      mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (mapped == MAP_FAILED) return false;
-  munmap(mapped, bytes);
-  return true;
-}
-
 }  // namespace
 
 size_t system_page_bytes() { return static_cast<size_t>(sysconf(_SC_PAGESIZE)); }
@@ -52,12 +40,6 @@ size_t resident_bytes() { return read_resident().all; }
 size_t anonymous_resident_bytes() {
   const Resident resident = read_resident();
   return resident.all - resident.of_files;
-}
-
-bool can_spare_memory(size_t bytes) {
-  static const uint64_t available = available_memory();
-  return anonymous_resident_bytes() + bytes <= available - available / kSpareShare &&
-         can_map(bytes + kSpareAddresses);
 }
 
 // It keeps the highest aligned part of a mapping of twice the size. The kernel maps downwards, so

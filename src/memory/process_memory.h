@@ -1,4 +1,4 @@
-// What the process as a whole has of the system's memory, and whether it can get more. Any thread.
+// What the process as a whole has of the system's memory. Any thread.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,6 @@ size_t system_page_bytes();  // 4 KiB; on arm64 also 16 or 64 KiB
 // 0: the system does not tell. One system call: the file that it reads stays open.
 size_t resident_bytes();
 size_t anonymous_resident_bytes();  // without pages of files, which the kernel can take back
-
-// Whether the process can take so many more bytes, and still has some to spare. Most allocations
-// end the process when they fail, so a long reply must fail before them. This heeds the limits at
-// which allocations fail, such as `ulimit -v`. It also heeds the memory of the machine or the
-// container, at which the kernel kills the process instead. Three system calls.
-bool can_spare_memory(size_t bytes);
 
 // Maps memory that is aligned to its size, a power of two, without huge pages. nullptr: no memory.
 char* map_aligned(size_t bytes);

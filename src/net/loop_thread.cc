@@ -9,6 +9,7 @@
 #include "io/lingering.h"
 #include "memory/discarded.h"
 #include "memory/large.h"
+#include "memory/reservation.h"
 #include "server_state/client_dismissal.h"
 #include "tier/tier.h"
 
@@ -95,6 +96,7 @@ void LoopThread::kick() {
 // ---- the turn
 
 bool LoopThread::before_poll() {
+  release_turn_memory();
   if (stopping_) finish_stop();
   const int64_t wake_ms = home().next_wake_ms();
   loop_.set_alarm(cold_ ? std::min(wake_ms, submit_reads()) : wake_ms);

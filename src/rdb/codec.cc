@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "keyspace/values/collection.h"
 #include "rdb/crc64.h"
+#include "rdb/dump_memory.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -45,6 +46,7 @@ Loaded::~Loaded() {
 std::optional<std::string> dump(const Entry& entry, int64_t now_ms, listpack::Backlen backlen,
                                 Bytes trailer) {
   Writer out(LongTexts::kCompressed, Deadlines::kAll, backlen);
+  out.expect(plain_dump_bytes(entry));
   if (!codec_of(entry.type()).save(out, entry, now_ms)) return std::nullopt;
   out.raw(trailer);
   out.finish();

@@ -1,7 +1,6 @@
 #include "resp/output.h"
 
 #include <algorithm>
-#include <atomic>
 #include <cstdlib>
 #include <cstring>
 #include <new>
@@ -10,6 +9,7 @@
 #include "base/assert.h"
 #include "memory/discarded.h"
 #include "memory/process_memory.h"
+#include "memory/reservation.h"
 
 namespace cobnut {
 namespace {
@@ -17,43 +17,33 @@ namespace {
 constexpr size_t kArenaLeast = 512;  // bytes: do not start in the last crumbs of an arena block
 constexpr size_t kHeapLeast =
     512;  // bytes: smallest heap block, a reply of a command that ran elsewhere
-constexpr size_t kHeapUsual = 64 * 1024;   // bytes: heap blocks double up to this
-constexpr size_t kMappedLeast = 4 << 20;   // bytes: smallest block of a long output
-constexpr size_t kAlwaysSpared = 1 << 20;  // bytes: a shorter output takes what memory is left
+constexpr size_t kHeapUsual = 64 * 1024;  // bytes: heap blocks double up to this
+constexpr size_t kMappedLeast = 4 << 20;  // bytes: smallest block of a long output
 constexpr size_t kHeader = sizeof(Output::Segment);
 static_assert(kHeader % alignof(Output::Segment) == 0);
 static_assert(Output::kArenaReplyMax + kHeader + alignof(Output::Segment) < Arena::kBlockBytes);
 
-// What all outputs have borrowed. It may take memory later, when nobody can refuse it any more.
-std::atomic<size_t> borrowed_bytes{0};
-
 struct LentSegment : Output::Segment {
-  LentSegment(Bytes text, Loan of_text) : Segment{}, bytes(text.size()), loan(std::move(of_text)) {
+  LentSegment(Bytes text, Loan of_text, size_t output_bytes)
+      : Segment{}, bytes(text.size()), loan(std::move(of_text)), memory(output_bytes) {
     data = const_cast<char*>(text.data());
     size = bytes;
     limit = data + size;  // so there is never room to write
     heap = lent = true;
-    borrowed_bytes.fetch_add(bytes, std::memory_order_relaxed);
   }
-  ~LentSegment() { borrowed_bytes.fetch_sub(bytes, std::memory_order_relaxed); }
 
   const size_t bytes;  // `size` before any was consumed
   const Loan loan;
+  MemoryReservation memory;  // The loan may take memory later, when nobody can refuse it any more.
 };
 
 // A block that is given back in slices.
 bool is_long(size_t bytes) { return bytes > DiscardedBlocks::kSliceBytes; }
 
-// Asks the system once for every few MiB that the outputs of this thread take.
-bool is_spared(size_t bytes) {
-  static thread_local size_t unasked = 0;
-  if (unasked + bytes < kMappedLeast) {
-    unasked += bytes;
-    return true;
-  }
-  const bool spared = can_spare_memory(bytes + borrowed_bytes.load(std::memory_order_relaxed));
-  if (spared) unasked = 0;
-  return spared;
+// A long block may stay unwritten for long, and no reservation counts it then.
+void make_resident(char* block, size_t bytes) {
+  const size_t page_bytes = system_page_bytes();
+  for (size_t at = 0; at < bytes; at += page_bytes) static_cast<volatile char*>(block)[at] = 0;
 }
 
 size_t block_bytes(const Output::Segment* segment) {
@@ -123,11 +113,13 @@ void Output::append(Bytes bytes, Loan loan) {
   finish_segment();
   if (bytes_ + bytes.size() > limit_) {
     cut(Cut::kOverLimit);
-  } else if (!may_take(bytes.size())) {
-    cut(Cut::kNoMemory);
+  } else if (auto* const segment = new (std::nothrow) LentSegment(bytes, std::move(loan), bytes_)) {
+    link(segment);
+    // Many clients may share one short value, so such loans reserve nothing.
+    const bool reserves = leaves_spare_ && bytes_ + bytes.size() > MemoryReservation::kSmallBytes;
+    if (reserves && !segment->memory.take(bytes.size())) cut(Cut::kNoMemory);
   } else {
-    Segment* const segment = new (std::nothrow) LentSegment(bytes, std::move(loan));
-    segment != nullptr ? link(segment) : cut(Cut::kNoMemory);
+    cut(Cut::kNoMemory);
   }
   bytes_ += bytes.size();  // also if they were refused, as in refill()
 }
@@ -198,17 +190,15 @@ void Output::finish_segment() {
   if (!segment->heap) arena_->advance(end);
 }
 
-bool Output::may_take(size_t bytes) const {
-  return !leaves_spare_ || bytes_ + bytes <= kAlwaysSpared || is_spared(bytes);
-}
-
 // nullptr: no memory.
 Output::Segment* Output::new_heap_segment(size_t capacity) {
   const size_t bytes = kHeader + capacity;
-  if (!may_take(bytes)) return nullptr;
+  MemoryReservation memory(bytes_);
+  if (leaves_spare_ && !memory.take(bytes)) return nullptr;
   void* const block =
       is_long(bytes) ? large_allocator(AllocatorKind::kPooled).allocate(bytes) : malloc(bytes);
   if (block == nullptr) return nullptr;
+  if (leaves_spare_ && is_long(bytes)) make_resident(static_cast<char*>(block), bytes);
   auto* segment = static_cast<Segment*>(block);
   char* data = reinterpret_cast<char*>(segment) + kHeader;
   *segment = {nullptr, data, 0, data + capacity, true};
@@ -328,7 +318,6 @@ void Output::append_closed(Bytes bytes) {
   bytes_ += bytes.size();
 }
 
-// Each segment is freed when it is copied, so the bytes are resident only once.
 void Output::join() {
   ASSERT(!is_open_);
   Segment* const whole = new_heap_segment(bytes_);

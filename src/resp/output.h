@@ -63,7 +63,7 @@ class Output {
   void append(Bytes bytes, Loan loan);
 
   // For an output whose size a client decides: it may have so many bytes, or kNoLimit. It also
-  // leaves the rest of the process some memory (memory/process_memory.h).
+  // reserves its memory (memory/reservation.h).
   void set_limit(size_t bytes) {
     limit_ = bytes;
     leaves_spare_ = true;
@@ -113,7 +113,6 @@ class Output {
   char* refill(size_t n);
   void start_segment(size_t least);
   void finish_segment();
-  bool may_take(size_t bytes) const;
   Segment* new_heap_segment(size_t capacity);
   size_t capacity_for(size_t least) const;
   void join();

@@ -102,7 +102,7 @@ void* Interpreter::allocate(void* self, void* block, size_t before, size_t size)
     return nullptr;
   }
   if (size > before && memory + (size - before) > of.memory_max_ &&
-      !of.reserve_memory(memory + (size - before))) {
+      !of.reserve_memory(memory + (size - before), size)) {
     of.ran_out_ = true;
     return nullptr;
   }
@@ -113,10 +113,12 @@ void* Interpreter::allocate(void* self, void* block, size_t before, size_t size)
   return moved;
 }
 
-// Raises memory_max_ to at least `bytes`. False: the other running scripts leave no room for that.
-[[gnu::noinline]] bool Interpreter::reserve_memory(size_t bytes) {
+// Raises memory_max_ to at least `bytes`, for a block of `block_bytes`. False: the other running
+// scripts or the process leave no room for that.
+[[gnu::noinline]] bool Interpreter::reserve_memory(size_t bytes, size_t block_bytes) {
   if (bytes > script_memory_max_) return false;
   const size_t more = std::min(bytes + kReserveStepBytes, script_memory_max_) - memory_max_;
+  if (!growth_.emplace(reserved_).take(std::max(more, block_bytes))) return false;
   size_t of_all = reserved_by_scripts.load();
   do {
     if (bytes + (of_all - reserved_) > script_memory_max_) return false;
@@ -276,12 +278,13 @@ void Interpreter::end(Run& run, const Status& status) {
   } else if (!status.ok()) {
     run.reply.error("ERR Error running script " + run.name + ", " + status.error());
   }
+  growth_.reset();
   collect_garbage();
   if (reserved_ > 0) reserved_by_scripts.fetch_sub(std::exchange(reserved_, 0));
 }
 
 // Lua's collector works in steps while scripts run. All garbage is collected at once only if it
-// might leave the next script without memory.
+// might leave the next script or the process without memory. Lua lets garbage double its memory.
 void Interpreter::collect_garbage() {
   if (collector_changed_) {
     collector_changed_ = false;
@@ -289,7 +292,8 @@ void Interpreter::collect_garbage() {
     lua_gc(lua_, LUA_GCSETSTEPMUL, kCollectorSpeedPercent);
     lua_gc(lua_, LUA_GCRESTART, 0);
   }
-  if (ran_out_ || memory_bytes() > collect_from_) {
+  const bool crowds_process = reserved_ > 0 && !MemoryReservation().take(2 * memory_bytes());
+  if (ran_out_ || crowds_process || memory_bytes() > collect_from_) {
     static_cast<void>(protect([this] { lua_gc(lua_, LUA_GCCOLLECT, 0); }));
     collect_from_ = std::max(kMemoryMax / 4, memory_bytes() + memory_bytes() / 2);
     is_full_ = std::exchange(ran_out_, false) && memory_bytes() > script_memory_max_ / 2;

@@ -18,6 +18,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "memory/reservation.h"
 #include "resp/reply.h"
 #include "script/function_store.h"
 #include "script/host.h"
@@ -91,7 +92,7 @@ class Interpreter {
 
   static Interpreter& of(lua_State* lua);
   static void* allocate(void* self, void* block, size_t before, size_t size);
-  bool reserve_memory(size_t bytes);
+  bool reserve_memory(size_t bytes, size_t block_bytes);
   void open();
 
   // Calls body(), which may use Lua. The error is the reason why it did not come to its end.
@@ -144,7 +145,8 @@ class Interpreter {
   size_t script_memory_max_ = kMemoryMax;
   size_t memory_max_ = SIZE_MAX;  // now
   size_t reserved_ = 0;           // bytes that the running script has taken from the shared limit
-  size_t collect_from_ = kMemoryMax / 4;  // bytes, at which all garbage goes at once
+  std::optional<MemoryReservation> growth_;  // for the latest step by which the script has grown
+  size_t collect_from_ = kMemoryMax / 4;     // bytes, at which all garbage goes at once
   bool ran_out_ = false, is_full_ = false;
   lua_State* lua_ = nullptr;
   RegistryRefs refs_{};

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "clients/client_line.h"
 #include "executor/admission/access_check.h"
+#include "memory/reservation.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -77,6 +78,7 @@ void SearchTask::await_exemption() { await_memory(memory_.bytes_covered() + 1, t
 // It polls, so a command that frees memory inside a shard has nobody to wake.
 void SearchTask::await_memory(size_t wanted, bool needs_exemption) {
   constexpr int64_t kPollMs = 5;
+  const size_t covered = memory_.bytes_covered();
   if (memory_kind_ == QueryBudget::Kind::kCommand) {
     memory_.set(wanted);
   } else {
@@ -85,6 +87,10 @@ void SearchTask::await_memory(size_t wanted, bool needs_exemption) {
       await(WaitKind::kMemory, never, monotonic_clock_ms() + kPollMs);
     }
   }
+  // A query counts its memory while it writes it, so the reservation ends at once.
+  const size_t added = memory_.bytes_covered() - std::min(memory_.bytes_covered(), covered);
+  if (!(request().spec->flags & kWrite) && !MemoryReservation(covered).take(added))
+    fail(no_spare_memory_error());
   grant(memory_.bytes_covered());
 }
 

@@ -18,9 +18,11 @@
 #include "executor/tier/read_ahead.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/cold/unreadable_value.h"
+#include "memory/reservation.h"
 #include "peer/blocking_link.h"
 #include "rdb/ambiguous_stream.h"
 #include "rdb/codec.h"
+#include "rdb/dump_memory.h"
 #include "rdb/format.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/mirror.h"
@@ -239,7 +241,8 @@ class Transfer {
     std::span<const Key> loaded;
     while (!(loaded.empty() && left.empty()) && link_.is_open() && may_go_on()) {
       if (loaded.empty()) loaded = read_ahead(shard, left, ahead);
-      restore(restore(adapt_streams(serialize(shard, loaded))));
+      MemoryReservation memory;
+      restore(restore(adapt_streams(serialize(shard, loaded, memory))));
     }
   }
 
@@ -260,7 +263,7 @@ class Transfer {
   }
 
   // Serializes a batch of keys, and removes them from the front of `left`.
-  std::vector<Copy> serialize(size_t shard, std::span<const Key>& left) {
+  std::vector<Copy> serialize(size_t shard, std::span<const Key>& left, MemoryReservation& memory) {
     Keyspace& keyspace = server_.shards[shard]->keyspace;
     std::vector<Copy> copies;
     with_shard(server_, shard, [&] {
@@ -275,6 +278,8 @@ class Transfer {
         if (!whole) {
           const UnreadableValue unread(left.front().bytes, whole.fault());
           if (!unread.evict(keyspace, migration_.db)) fail(unread.error());
+        } else if (!memory.take(rdb::dump_memory_bytes(*whole) + rdb::plain_dump_bytes(*whole))) {
+          fail(no_spare_memory_error());  // The link's buffer takes a copy too.
         } else if (std::optional<Copy> copy = copy_to_migrate(left.front(), *whole, now_ms)) {
           bytes += copy->payload.size();
           copies.push_back(std::move(*copy));

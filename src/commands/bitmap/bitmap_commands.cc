@@ -6,6 +6,7 @@
 
 #include "base/numbers.h"
 #include "commands/bitmap/bit_support.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "types/bitmap/bits.h"
 
@@ -174,6 +175,7 @@ template <typename Combine>
 bool store_result(Context& cx, const Key& target, size_t bytes, const Combine& combine) {
   Keyspace& keyspace = cx.keys.at(target);
   if (bytes > 0 && !string_fits_map(cx, target, {}, bytes)) return false;
+  if (!reserve_for_write(cx, bytes, bytes)) return false;
   std::string small;
   Value value{.encoding = Encoding::kRaw, .block_bytes = bytes > kInlineValueMax ? bytes : 0};
   if (value.block_bytes > 0) {

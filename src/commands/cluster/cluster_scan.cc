@@ -7,6 +7,7 @@
 #include "command_api/scan_arguments.h"
 #include "command_api/scan_pace.h"
 #include "commands/cluster/slot_commands.h"
+#include "commands/command_memory.h"
 #include "keyspace/table/scan.h"
 #include "server_state/cluster_cursor.h"
 #include "server_state/cluster_errors.h"
@@ -81,7 +82,7 @@ std::string origin_at(const Server& server, uint64_t inner, uint32_t run_end) {
 
 // Returns the next cursor. The keys are views into their entries.
 std::string scan_from(const Server& server, const ClusterScan& scan, const ClusterCursor& cursor,
-                      std::vector<Bytes>* keys) {
+                      CommandMemory& memory, std::vector<Bytes>* keys) {
   const SlotStates& slots = server.cluster.slots;
   const Keyspace& keyspace = server.shards[server.shards.index_of_slot(cursor.slot)]->keyspace;
   const uint32_t end = end_of_run(
@@ -89,7 +90,7 @@ std::string scan_from(const Server& server, const ClusterScan& scan, const Clust
   const bool goes_on = scan_cursor_slot(cursor.inner) == cursor.slot &&
                        cursor.origin == origin_at(server, cursor.inner, end);
   const auto visit = [&](Bytes key, const Entry& entry) {
-    if (scan.options.takes(key, entry.type()) && key_slot(key) < end) keys->push_back(key);
+    if (scan.options.takes(key, entry.type()) && key_slot(key) < end) memory.push(*keys, key);
   };
   uint64_t next = goes_on ? cursor.inner : scan_cursor_at(cursor.slot);
   const auto is_in_run = [&] { return next != kScanEnd && scan_cursor_slot(next) < end; };
@@ -122,9 +123,10 @@ void cmd_clusterscan(Context& cx, Args args) {
     return cx.reply.error(err::kCursorOfOtherSlot);
   if (cursor->slot < scan.first || cursor->slot >= scan.end)
     return reply_page(cx, scan.cursor_at(cursor->slot));
+  CommandMemory memory(cx);
   std::vector<Bytes> keys;
-  const std::string next = scan_from(cx.server, scan, *cursor, &keys);
-  reply_page(cx, next, keys);
+  const std::string next = scan_from(cx.server, scan, *cursor, memory, &keys);
+  if (memory.finish()) reply_page(cx, next, keys);
 }
 
 void clusterscan_shard(const Server& server, Args args, ShardSet& wanted) {

@@ -9,6 +9,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/flush_log.h"
 #include "server_state/mirror.h"
@@ -176,10 +177,12 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   const std::optional<uint32_t> slot = parse_slot(args[2]);
   if (!slot || *count < 0) return cx.reply.error(err::kSlotOrCount);
   if (!may_list_keys(cx, *slot)) return;
+  CommandMemory memory(cx);
   std::vector<Bytes> names;
   keyspace_of(cx, *slot).reader(0).for_each_in_slot(
       *slot, static_cast<size_t>(*count),
-      [&](Bytes name, const Entry&) { names.emplace_back(name); });
+      [&](Bytes name, const Entry&) { memory.push(names, name); });
+  if (!memory.finish()) return;
   for (const Bytes name : unsent_absent_keys(cx, *slot)) {
     if (names.size() < static_cast<size_t>(*count)) names.emplace_back(name);
   }

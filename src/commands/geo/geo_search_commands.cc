@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/geo/geo_commands.h"
 #include "commands/zset/zset_commands.h"
@@ -221,7 +222,7 @@ struct Point {
   double score, distance;
 };
 
-std::vector<Point> points_in(const ZsetView& zset, const Search& search) {
+std::vector<Point> points_in(const ZsetView& zset, const Search& search, CommandMemory& memory) {
   std::vector<Point> points;
   const size_t most = search.any ? static_cast<size_t>(search.count) : SIZE_MAX;
   const geo::Cover cover = geo::cover_of(search.shape);
@@ -231,7 +232,7 @@ std::vector<Point> points_in(const ZsetView& zset, const Search& search) {
     zset.visit(zset.slice(begin, end, false), [&](Bytes member, double score) {
       double distance;
       if (search.shape.contains(geo::position_of(score), &distance))
-        points.push_back({std::string(member), score, distance});
+        memory.push(points, {std::string(member), score, distance}, member.size());
       return points.size() < most;
     });
   }
@@ -261,16 +262,22 @@ void reply_points(Context& cx, const std::vector<Point>& points, const Search& s
 
 void store_points(Context& cx, const std::vector<Point>& points, const Search& search) {
   const Key destination(*search.destination);
+  CommandMemory memory(cx);
+  if (!memory.reserve(points.size() * kZsetResultBytes)) return;
   ZsetResult result;
   result.reserve(points.size());
   for (const Point& point : points)
     result.add(point.member, search.store_distance ? point.distance / search.unit : point.score);
+  if (!memory.finish()) return;
   reply_stored(cx, destination, result,
                search.has_from_and_by ? Event::kGeosearchstore : Event::kGeoradiusstore);
 }
 
 void run_search(Context& cx, const ZsetView& zset, const Search& search) {
-  const std::vector<Point> points = zset.exists() ? points_in(zset, search) : std::vector<Point>();
+  CommandMemory memory(cx);
+  const std::vector<Point> points =
+      zset.exists() ? points_in(zset, search, memory) : std::vector<Point>();
+  if (!memory.finish()) return;
   if (search.destination) return store_points(cx, points, search);
   reply_points(cx, points, search);
 }

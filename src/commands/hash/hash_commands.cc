@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "command_api/scan_arguments.h"
 #include "command_api/scan_pace.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/hash/hash_support.h"
 #include "commands/listpack_reply.h"
@@ -107,16 +108,18 @@ void reply_by_selection(const HashView& hash, size_t count, size_t living,
   });
 }
 
-void reply_distinct(const HashView& hash, size_t count, const SampleReply& reply) {
+void reply_distinct(Context& cx, const HashView& hash, size_t count, const SampleReply& reply) {
   // Below this part of a table drawing and remembering is cheaper than looking at all fields.
   constexpr size_t kDrawnPart = 3;
   const size_t living = hash.living();
+  constexpr size_t kBytesPerDrawn = 32;  // a node and a bucket
   count = std::min(count, living);
+  const bool selects = hash.is_packed() || count > living / kDrawnPart || living < hash.size();
+  CommandMemory memory(cx);
+  if (!selects && !memory.reserve(count * kBytesPerDrawn)) return;
   reply.header(count);
   if (count == living) return hash.for_each([&](const HashField& field) { reply.field(field); });
-  if (hash.is_packed() || count > living / kDrawnPart || living < hash.size()) {
-    return reply_by_selection(hash, count, living, reply);
-  }
+  if (selects) return reply_by_selection(hash, count, living, reply);
   std::unordered_set<const char*> drawn;  // where the fields stand: an allocation each, O(count)
   drawn.reserve(count);
   while (drawn.size() < count) {
@@ -150,7 +153,7 @@ void cmd_hrandfield(Context& cx, Args args) {
   if (entry == nullptr || count == 0) return cx.reply.array(0);
   const HashView hash = hash_view(cx, *entry);
   const SampleReply reply(cx, with_values);
-  if (count > 0) return reply_distinct(hash, static_cast<size_t>(count), reply);
+  if (count > 0) return reply_distinct(cx, hash, static_cast<size_t>(count), reply);
   LiveSampler<HashView, HashField> draws(hash);
   if (!draws.next()) return cx.reply.array(0);
   reply.header(static_cast<size_t>(-count));
@@ -168,12 +171,14 @@ void cmd_hscan(Context& cx, Args args) {
   }
   ScanArguments options;
   if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNoValues, &options)) return;
+  CommandMemory memory(cx);
   std::vector<HashField> fields;  // their number goes ahead of them: an allocation, O(COUNT)
   const uint64_t next =
       scan_members(hash_view(cx, *entry), *cursor, options, fields, [&](const HashField& each) {
         char digits[kIntTextMax];
-        if (options.pattern.takes(each.field.text(digits))) fields.push_back(each);
+        if (options.pattern.takes(each.field.text(digits))) memory.push(fields, each);
       });
+  if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
   cx.reply.array(fields.size() * (options.no_values ? 1 : 2));
   for (const HashField& each : fields) {

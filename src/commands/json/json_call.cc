@@ -119,6 +119,7 @@ size_t JsonCall::reply_bytes_max() const {
 }
 
 void JsonCall::refuse_long_reply() {
+  if (text_memory_.is_refused()) return refuse(no_spare_memory_error());
   refuse("ERR the reply is longer than proto-max-bulk-len, or than the memory that is left");
 }
 
@@ -130,6 +131,7 @@ bool JsonCall::may_reply(const json::Nodes& values) {
 
 void JsonCall::reply_text(const json::Buffer& text) {
   if (text.failed()) refuse_long_reply();
+  text_memory_.release();
   if (!failed()) cx.reply.bulk(text.bytes());
 }
 
@@ -139,9 +141,11 @@ void JsonCall::reply_value(json::Node value, JsonFormat format) {
   if (!value) return reply.null();
   if (format == JsonFormat::kText ||
       (format == JsonFormat::kExpandScalars && value.is_container())) {
-    json::Buffer text;
+    MemoryReservation memory;
+    json::Buffer text(UINT32_MAX, &memory);
     json::print(text, value);
-    return text.failed() ? reply.error(err::kOutOfMemory) : reply.bulk(text.bytes());
+    memory.release();
+    return text.failed() ? reply.error(no_spare_memory_error()) : reply.bulk(text.bytes());
   }
   const bool is_resp = format == JsonFormat::kResp, is_object = value.is(kObject);
   if (value.is(kNull)) return reply.null();

@@ -85,6 +85,7 @@ class JsonCall : public json::Work {
   // Whether the client gets the forms that Redis has only in RESP3. valkey-json lacks them.
   bool has_resp3_forms() const;
   size_t reply_bytes_max() const;
+  json::Buffer reply_buffer() { return json::Buffer(reply_bytes_max(), &text_memory_); }
   void refuse_long_reply();
   bool may_reply(const json::Nodes& values);  // false: the call has failed
   void reply_text(const json::Buffer& text);
@@ -93,6 +94,7 @@ class JsonCall : public json::Work {
  private:
   json::Buffer values_;
   size_t reply_bytes_ = 0;
+  MemoryReservation text_memory_;
 };
 
 template <void (*kFunction)(JsonCall&)>

@@ -87,7 +87,7 @@ void cmd_json_get(JsonCall& call) {
   if (call.failed()) return;
   if (!root) return call.cx.reply.null();
   if (request.format != JsonFormat::kText) return get_expanded(call, request, root);
-  json::Buffer text(call.reply_bytes_max());
+  json::Buffer text = call.reply_buffer();
   json::Printer printer(text, request.layout);
   const auto print = [&](Bytes name, const json::Path& path) {
     const json::Nodes matches = call.read_matches(path, name, root);
@@ -114,7 +114,7 @@ void cmd_json_get(JsonCall& call) {
 void cmd_json_mget(JsonCall& call) {
   const size_t path_index = call.args.size() - 1;
   const json::Path path = call.path(path_index);
-  json::Buffer texts(call.reply_bytes_max());
+  json::Buffer texts = call.reply_buffer();
   json::Printer printer(texts, {});
   std::pmr::vector<std::pair<size_t, size_t>> parts(call.args.key_count(), call.memory());
   std::pmr::map<Bytes, size_t> firsts(call.memory());

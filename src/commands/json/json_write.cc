@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/module_types.h"
 #include "types/json/change.h"
 #include "types/json/path/path.h"
@@ -114,7 +115,10 @@ bool may_apply(JsonCall& call, const Key& key, const json::Change& change) {
   if (change.depth() > call.depth_max())
     call.refuse("ERR recursion limit exceeded: a document nests at most " +
                 std::to_string(call.depth_max()) + " deep");
-  return !call.failed() && (!change.grows() || may_store_document(call, key, change.size()));
+  if (call.failed() || !change.grows()) return !call.failed();
+  // A path with many matches multiplies a value. It is copied through growing buffers into leaves.
+  return may_store_document(call, key, change.size()) &&
+         (!call.has_limits() || reserve_for_write(call.cx, 4 * change.growth(), change.growth()));
 }
 
 void JsonWrite::each_match(json::MatchVisitor visit, json::Keep keep) {

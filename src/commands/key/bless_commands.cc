@@ -5,6 +5,7 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "command_api/scan_arguments.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 
@@ -67,11 +68,13 @@ void cmd_bless_scan(Context& cx, Args args) {
     return cx.reply.error(err::kSyntax);
   ScanArguments options;
   if (!parse_scan_arguments(cx, args.argv().subspan(4), ScanExtra::kNone, &options)) return;
+  CommandMemory memory(cx);
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
   const uint64_t next = walk_keys(cx, *cursor, counted ? options.count : kScanCount,
                                   [&](Bytes key, const Entry& entry) {
-                                    if (entry.is_sticky()) keys.push_back(key);
+                                    if (entry.is_sticky()) memory.push(keys, key);
                                   });
+  if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
   cx.reply.array(keys.size());
   for (const Bytes key : keys) cx.reply.bulk(key);

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
@@ -10,6 +11,7 @@
 #include "keyspace/scopes.h"
 #include "keyspace/values/collection.h"
 #include "rdb/codec.h"
+#include "rdb/dump_memory.h"
 #include "rdb/format.h"
 #include "server_state/feature_table.h"
 #include "server_state/server.h"
@@ -20,8 +22,11 @@ namespace {
 void cmd_dump(Context& cx, Args args) {
   const Found found = cx.keys.find(args.key());
   if (!found) return cx.reply.null();
+  CommandMemory memory(cx);
+  if (!memory.reserve(rdb::dump_memory_bytes(*found.entry))) return;
   const std::optional<std::string> payload = rdb::dump(
       *found.entry, cx.keys.expiry_cutoff_ms(), rdb::default_backlen(cx.server.options.current()));
+  if (!memory.finish()) return;
   payload ? cx.reply.bulk(*payload) : cx.reply.null();
 }
 

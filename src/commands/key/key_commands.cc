@@ -5,6 +5,7 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "command_api/changes/record_content.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/key/new_use.h"
 #include "commands/map_room.h"
@@ -12,6 +13,7 @@
 #include "executor/move_value.h"
 #include "keyspace/compression/compressible.h"
 #include "keyspace/values/collection.h"
+#include "rdb/dump_memory.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/server.h"
 
@@ -66,29 +68,14 @@ void touch(Context& cx, const KeyInDb& place) {
   static_cast<void>(cx.keys.at(place.key).edit(place.db, place.key));
 }
 
-// The log and the replicas get a copy with plain blocks, all at once. For a compressed queue, that
-// could take many times maxmemory on all servers together. False: the error is replied.
-bool plain_copy_fits(Context& cx, Type type, Collection* collection) {
-  const CompressibleCollection* const queue = as_compressible(type, collection);
-  const Effects* const effects = cx.keys.effects();
-  const size_t limit = cx.server.options.current().maxmemory;
-  if (queue == nullptr || effects == nullptr || !effects->wants_records() || cx.client.replays ||
-      limit == 0 || queue->compressed_blocks() == 0 || queue->plain_bytes() <= limit)
-    return true;
-  cx.reply.error_format(
-      "OOM the value would take %zu bytes without compression, as the AOF and replicas get it, but "
-      "maxmemory is %zu",
-      queue->plain_bytes(), limit);
-  return false;
-}
-
 // REQUIRES: `from` was found. False: no room, the error is replied.
 bool copy_value(Context& cx, Found from, const KeyInDb& to, Found overwritten, Event event) {
   Keyspace& keyspace = cx.keys.at(to.key);
   TextBuffer buffer;
   Value value = value_of(from, buffer);
   if (!value_fits_map(cx, to.db, to.key, value)) return false;
-  if (!plain_copy_fits(cx, from->type(), value.collection)) return false;
+  const size_t bytes = value.collection != nullptr ? value.collection->bytes() : value.bytes.size();
+  if (!reserve_for_write(cx, bytes, rdb::plain_dump_bytes(*from.entry))) return false;
   const bool has_map_ttl = from->has_map_ttl();
   if (value.collection != nullptr) value.collection = value.collection->copy(keyspace.heap());
   const WriteResult result =

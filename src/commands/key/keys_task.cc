@@ -13,6 +13,7 @@
 #include "executor/locks/shard_guard.h"
 #include "executor/tasks/task.h"
 #include "keyspace/maps/shard_maps.h"
+#include "memory/reservation.h"
 #include "server_state/slot_migrations.h"
 
 namespace cobnut {
@@ -36,40 +37,47 @@ struct KeysQuery {
 // Owner: the thread that holds the shard.
 class ShardListing final : private MutationListener {
  public:
-  ShardListing(Shard& shard, const KeysQuery& query)
+  // It adds the size of what it lists outside of step() to `early_bytes`.
+  ShardListing(Shard& shard, const KeysQuery& query, std::atomic<size_t>& early_bytes)
       : shard_(shard),
         query_(query),
+        early_bytes_(early_bytes),
         began_ms_(shard.keyspace.now_ms()),
         from_(Position{shard.keyspace.first_slot()} << kHashBits) {
-    names_.set_limit(query.reply_bytes_max);
-    names_.open(nullptr);
+    early_.set_limit(query.reply_bytes_max);
+    early_.open(nullptr);
     shard_.keyspace.add_listener(this);
   }
 
   size_t shard() const { return shard_.lock.id(); }
-  // Walks over the next segment of the table. Returns false if the walk has ended.
-  bool step() {
+  // Appends the keys of the table's next segment to `to`, as bulk strings. Returns false if the
+  // walk has ended. It ends early if the reply cannot be completed.
+  bool step(Output& to) {
+    if (to.is_cut() || early_.is_cut()) from_.reset();
     if (!from_) return false;
-    from_ = shard_.keyspace.visit_segment(query_.db, *from_, [this](Found found) {
+    from_ = shard_.keyspace.visit_segment(query_.db, *from_, [&](Found found) {
       const Bytes name = found->key();
       if (matches(name) && (settled_.empty() || !settled_.contains(std::string(name))))
-        list_if_alive(*found.entry);
+        list_if_alive(*found.entry, to);
     });
     if (*from_ == 0) from_.reset();
     return from_.has_value();
   }
-  // Appends the keys to `all` as bulk strings, and returns their number. Call it once, last.
+  // Appends the remaining keys to `all`, and returns the number of all keys. Call it once, last.
   size_t end(Output& all) {
-    walk_to_end();
+    while (step(all)) continue;
     shard_.keyspace.remove_listener(this);
-    names_.close();
-    all.take(names_);
+    early_.close();
+    early_bytes_.fetch_sub(counted_early_bytes_, std::memory_order_relaxed);
+    all.close();
+    all.take(early_);
+    all.open(nullptr);
     return count_;
   }
 
  private:
   void before_change(int db, const Key& key, const Entry* entry, ChangedBy) override {
-    if (entry != nullptr && settle(db, key)) list_if_alive(*entry);
+    if (entry != nullptr && settle(db, key)) list_if_alive(*entry, early_);
   }
   void on_insert(int db, const Key& key) override { settle(db, key); }
   void on_flush(int db) override {
@@ -91,25 +99,35 @@ class ShardListing final : private MutationListener {
     if (settled_bytes_ > query_.settled_bytes_max) walk_to_end();
     return true;
   }
+  // This may happen in all shards at once. So the size of all parts together decides how much
+  // memory they must leave, however short this part is.
   void walk_to_end() {
-    while (step()) continue;
+    for (bool has_more = true; has_more;) {
+      has_more = step(early_);
+      const size_t before = std::exchange(counted_early_bytes_, early_.written());
+      const size_t added = counted_early_bytes_ - before;
+      const size_t of_all = early_bytes_.fetch_add(added, std::memory_order_relaxed);
+      if (!MemoryReservation(of_all).take(added)) early_.cut();
+    }
   }
-  void list_if_alive(const Entry& entry) {
+  void list_if_alive(const Entry& entry, Output& to) {
     if (entry.has_expiry() && entry.expiry_ms() < began_ms_) return;
     if (entry.map() != kNoMap &&
         shard_.keyspace.maps().idle_deadline_ms(query_.db, entry) < began_ms_)
       return;
-    Reply(names_, 2).bulk(entry.key());
+    Reply(to, 2).bulk(entry.key());
     count_++;
   }
 
   Shard& shard_;
   const KeysQuery& query_;
+  std::atomic<size_t>& early_bytes_;
   const int64_t began_ms_;        // Unix time
   std::optional<Position> from_;  // where the walk goes on; empty after its end
   std::unordered_set<std::string, KeyedHash> settled_;
   size_t settled_bytes_ = 0;
-  Output names_;
+  Output early_;  // the keys that were listed because a change came before the walk
+  size_t counted_early_bytes_ = 0;
   size_t count_ = 0;
 };
 
@@ -119,6 +137,7 @@ class KeysTask final : public Task {
 
  private:
   void perform(Reply& reply) override {
+    names_.open(nullptr);
     const bool is_sliced = keys_tasks.fetch_add(1) < kKeysTasksMax;
     with_lock(server.shards.all(), [&](Effects*) {
       begin();
@@ -132,6 +151,7 @@ class KeysTask final : public Task {
       if (!try_with_shards(server, shard, walk, {.keeps_slack = true})) with_lock(shard, walk);
     }
     keys_tasks.fetch_sub(1);
+    names_.close();
     reply.array(count_);
     reply.output().close();
     reply.output().take(names_);
@@ -149,18 +169,25 @@ class KeysTask final : public Task {
     if (listings_.empty()) Task::fail(std::move(error));
   }
 
+  size_t collected_bytes() const override {
+    return names_.written() + early_bytes_.load(std::memory_order_relaxed);
+  }
+
   void begin() {
     query_ = {.db = client.db,
               .pattern = {request().args[1]},
               .hidden = HiddenSlots(server),
               .settled_bytes_max = kSettledBytesMax / server.shards.size(),
               .reply_bytes_max = reply_bytes_max(session(), server.options.current())};
+    names_.set_limit(query_->reply_bytes_max);
     for (Shard* shard : server.shards) {
-      if (shard->keyspace.size(client.db) != 0) listings_.emplace_back(*shard, *query_);
+      if (shard->keyspace.size(client.db) != 0)
+        listings_.emplace_back(*shard, *query_, early_bytes_);
     }
   }
   void walk_first_listing() {
-    while (listings_.front().step()) {
+    if (session().info().is_killed()) names_.cut(Output::Cut::kOverLimit);
+    while (listings_.front().step(names_)) {
       if (is_slice_over()) return;
     }
     end_first_listing();
@@ -172,7 +199,8 @@ class KeysTask final : public Task {
   }
 
   std::optional<KeysQuery> query_;
-  std::deque<ShardListing> listings_;  // one for each shard that is not done
+  std::atomic<size_t> early_bytes_{0};  // written by any thread that holds a shard
+  std::deque<ShardListing> listings_;   // one for each shard that is not done
   Output names_;
   size_t count_ = 0;
 };

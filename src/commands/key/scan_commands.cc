@@ -9,6 +9,7 @@
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
 #include "command_api/scan_pace.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/key/key_walk.h"
 #include "commands/key/keys_task.h"
@@ -30,11 +31,12 @@ void cmd_keys(Context& cx, Args args) {
     return start_keys_task(cx, args, *shortcut->task_session());
   const ScanPattern pattern{args[1]};
   const HiddenSlots hidden(cx.server);
+  CommandMemory memory(cx);
   std::vector<Bytes> keys;  // views into the entries: nothing changes until the reply is written
   const auto add_keys = [&](const Shard& shard) {
     if (shard.keyspace.size(cx.keys.db()) == 0) return;
     shard.keyspace.reader(cx.keys.db()).for_each([&](Bytes key, const Entry&) {
-      if (pattern.takes(key) && !hidden.hides(key)) keys.push_back(key);
+      if (pattern.takes(key) && !hidden.hides(key)) memory.push(keys, key);
     });
   };
   if (shortcut != nullptr) {
@@ -42,7 +44,7 @@ void cmd_keys(Context& cx, Args args) {
   } else {
     for (const Shard* shard : cx.keys.shards()) add_keys(*shard);
   }
-  reply_keys(cx, keys);
+  if (memory.finish()) reply_keys(cx, keys);
 }
 
 void scan_shards(const Server& server, Args args, ShardSet& wanted) {
@@ -64,17 +66,20 @@ void cmd_scan(Context& cx, Args args) {
   ScanArguments options;
   if (!parse_scan_arguments(cx, args.argv().subspan(2), ScanExtra::kType, &options)) return;
   constexpr size_t kUsualKeys = 32;  // the default COUNT, and the rest of the last line
+  CommandMemory memory(cx);
   std::vector<Bytes> keys;
   keys.reserve(kUsualKeys);
   HiddenSlots hidden(cx.server);
   ScanPace pace(options);
   uint64_t next = walk_keys(cx, *cursor, pace.step(), [&](Bytes key, const Entry& entry) {
-    if (options.takes(key, entry.type()) && !hidden.hides(key)) keys.push_back(key);
+    if (options.takes(key, entry.type()) && !hidden.hides(key)) memory.push(keys, key);
   });
+  constexpr size_t kCopyBytes = 64;       // a node of the list
   std::forward_list<std::string> copies;  // Further shards are unlocked before the reply.
   const auto add_copy = [&](Bytes key, const Entry& entry) {
-    if (options.takes(key, entry.type()) && !hidden.hides(key))
-      keys.push_back(copies.emplace_front(key));
+    if (options.takes(key, entry.type()) && !hidden.hides(key) &&
+        memory.take(kCopyBytes + key.size()))
+      memory.push(keys, copies.emplace_front(key));
   };
   const auto step = [&](const Keyspace& keyspace) {
     hidden = HiddenSlots(cx.server);  // An import may have begun before this shard was locked.
@@ -82,6 +87,7 @@ void cmd_scan(Context& cx, Args args) {
   };
   while (pace.goes_on(keys.size()) && read_next_shard(cx, *cursor, &next, std::cref(step)))
     continue;
+  if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
   reply_keys(cx, keys);
 }

@@ -11,12 +11,14 @@
 #include <cstdlib>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/text_copies.h"
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "executor/admission/access_check.h"
@@ -50,6 +52,11 @@ struct SortOptions {
   bool has_star(Bytes pattern) const { return pattern.find('*') != Bytes::npos; }
   bool unsorted() const { return by_given && !has_star(by); }
   bool sorted_by_key() const { return by_given && has_star(by); }
+  // Returns the ranks [start, end) that LIMIT asks for among so many elements.
+  std::pair<int64_t, int64_t> ranks_in(int64_t count) const {
+    const int64_t start = std::clamp<int64_t>(limit_start, 0, count);
+    return {start, limit_count < 0 ? count : start + std::min(limit_count, count - start)};
+  }
   bool by_given = false;
 };
 
@@ -160,7 +167,8 @@ struct SortElement {
 
 class SortOperation {
  public:
-  SortOperation(Context& cx, const SortOptions& options) : cx_(cx), options_(options) {}
+  SortOperation(Context& cx, const SortOptions& options, CommandMemory& memory)
+      : cx_(cx), options_(options), memory_(memory) {}
 
   // Takes the elements out of what is found, in the order that they have there. REQUIRES: a list,
   // a set or a sorted set, or nothing.
@@ -170,6 +178,9 @@ class SortOperation {
   std::span<const SortElement> sorted();
 
  private:
+  bool expect(size_t count);
+  void collect_list(const Entry& list);
+  Bytes keep(Bytes text) { return memory_.take(text.size()) ? texts_.add(text) : Bytes(); }
   void add(const listpack::Value& value);
   bool score_of(Bytes text, double* score);
   void keep_weight(SortElement& element, Found found, Bytes weight);
@@ -179,6 +190,8 @@ class SortOperation {
 
   Context& cx_;
   const SortOptions& options_;
+  CommandMemory& memory_;
+  bool is_limited_ = false;  // elements_ has only the part that LIMIT asks for
   bool alpha_ = false;
   bool by_key_ = false;
   bool unsorted_ = false;
@@ -194,9 +207,26 @@ class SortOperation {
 void SortOperation::add(const listpack::Value& value) {
   char digits[kIntTextMax];
   const bool has_score = value.is_integer && !alpha_ && !by_key_;
-  elements_.push_back({.text = texts_.add(value.text(digits)),
+  elements_.push_back({.text = keep(value.text(digits)),
                        .has_weight = has_score,
                        .score = has_score ? static_cast<double>(value.integer) : 0});
+}
+
+bool SortOperation::expect(size_t count) {
+  if (!memory_.take(count * sizeof(SortElement))) return false;
+  elements_.reserve(count);
+  return true;
+}
+
+// Without sorting, only the part that LIMIT asks for is read.
+void SortOperation::collect_list(const Entry& list) {
+  const auto size = static_cast<int64_t>(list_size(&list));
+  is_limited_ = unsorted_;
+  const auto [start, end] = is_limited_ ? options_.ranks_in(size) : std::pair(int64_t{0}, size);
+  const auto count = static_cast<size_t>(end - start);
+  if (count == 0 || !expect(count)) return;
+  ListCursor(list, static_cast<size_t>(options_.descending ? size - end : start))
+      .visit_forward(count, [&](const listpack::Value& value) { add(value); });
 }
 
 void SortOperation::collect(const Key& key, Found found) {
@@ -212,17 +242,15 @@ void SortOperation::collect(const Key& key, Found found) {
         alpha_ = true;
       }
       const SetView set(*found.entry, cx_.keys.expiry_cutoff_ms());
-      elements_.reserve(set.size());
+      if (!expect(set.size())) return;
       return set.for_each([&](const SetMember& member) { add(member); });
     }
     case Type::kList:
-      elements_.reserve(list_size(found.entry));
-      ListCursor(*found.entry, 0)
-          .visit_forward(list_size(found.entry), [&](const listpack::Value& value) { add(value); });
+      collect_list(*found.entry);
       break;
     default:
       const Zset zset(cx_.keys.at(key), cx_.keys.db(), key, found);
-      elements_.reserve(zset.size());
+      if (!expect(zset.size())) return;
       zset.visit_all([&](Bytes member, double) { add({.bytes = member}); });
   }
   if (unsorted_ && options_.descending) std::ranges::reverse(elements_);
@@ -248,16 +276,16 @@ void SortOperation::keep_weight(SortElement& element, Found found, Bytes weight)
     return;
   }
   const bool is_in_buffer = weight.size() <= kIntTextMax || found->is_compressed();
-  element.weight = is_in_buffer ? texts_.add(weight.substr(0, kWeightPrefixBytes)) : weight;
+  element.weight = is_in_buffer ? keep(weight.substr(0, kWeightPrefixBytes)) : weight;
   if (element.weight.size() < weight.size()) element.whole_weight = found.entry;
 }
 
 // It is kept whole, since a comparison must neither read the disk nor fail.
 Bytes SortOperation::keep_cold_weight(const Entry& stub, Bytes weight) {
-  if (weight.size() <= kWeightPrefixBytes) return texts_.add(weight);
+  if (weight.size() <= kWeightPrefixBytes) return keep(weight);
   Bytes& copy = cold_weights_[&stub];
   if (copy.empty()) {
-    copy = texts_.add(weight);
+    copy = keep(weight);
     cold_bytes_ += weight.size();
   }
   return copy;
@@ -324,10 +352,8 @@ void sort_ranks(std::span<SortElement> all, int64_t start, int64_t end, const Pr
 }
 
 std::span<const SortElement> SortOperation::sorted() {
-  const auto count = static_cast<int64_t>(elements_.size());
-  const int64_t start = std::clamp<int64_t>(options_.limit_start, 0, count);
-  const int64_t end =
-      options_.limit_count < 0 ? count : start + std::min(options_.limit_count, count - start);
+  if (is_limited_) return elements_;
+  const auto [start, end] = options_.ranks_in(std::ssize(elements_));
   const auto precedes = [this, descending = options_.descending](const SortElement& a,
                                                                  const SortElement& b) {
     return a.score == b.score ? precedes_as_text(a, b) : (a.score < b.score) != descending;
@@ -390,10 +416,18 @@ void store_sorted(Context& cx, const SortOptions& options, std::span<const SortE
                    List::limit_of(cx.server.options.current().list_max_listpack_size),
                    keyspace.plain_depths(cx.keys.db(), key.bytes).list);
   bool allowed = true;
-  const auto push = [&](Bytes text) { allowed = allowed && list.add(listpack::Element(text)); };
+  constexpr size_t kEntryBytes = 8;  // what a listpack adds to an element
+  CommandMemory memory(cx);
+  size_t plain_bytes = 0;
+  const auto push = [&](Bytes text) {
+    plain_bytes += text.size() + kEntryBytes;
+    if (allowed && memory.take(text.size() + kEntryBytes))
+      allowed = list.add(listpack::Element(text));
+  };
   const Bytes error = show_elements(cx, options, elements, push, [&] { push(Bytes()); });
   if (!error.empty()) return cx.reply.error(error);
   if (!allowed) return cx.reply.error(err::kStringTooLong);
+  if (!memory.finish() || !reserve_for_write(cx, 0, plain_bytes)) return;
   const size_t count = list.size();
   const Found old = cx.keys.edit(key);
   if (count > 0) {
@@ -429,9 +463,12 @@ void sort_key(Context& cx, Args args, bool may_store) {
   if (found && found->type() != Type::kList && found->type() != Type::kSet &&
       found->type() != Type::kZset)
     return cx.reply.error(err::kWrongType);
-  SortOperation operation(cx, options);
+  CommandMemory memory(cx);
+  SortOperation operation(cx, options, memory);
   operation.collect(key, found);
+  if (!memory.finish()) return;
   error = operation.weigh();
+  if (!memory.finish()) return;
   if (!error.empty()) return cx.reply.error(error);
   const std::span<const SortElement> elements = operation.sorted();
   if (options.stores) return store_sorted(cx, options, elements);

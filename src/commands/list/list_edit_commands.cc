@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/list/list_support.h"
 
@@ -154,9 +155,11 @@ void cmd_lpos(Context& cx, Args args) {
   if (!type_or_absent(cx, found, Type::kList)) return;
   const listpack::Element wanted(args[2]);
   const size_t size = list_size(found.entry);
+  CommandMemory memory(cx);
   std::vector<int64_t> positions;  // how many there are is replied first
   for_each_position(*found.entry, size, wanted, options,
-                    [&](int64_t index) { positions.push_back(index); });
+                    [&](int64_t index) { memory.push(positions, index); });
+  if (!memory.finish()) return;
   if (!options.count) return positions.empty() ? cx.reply.null() : cx.reply.integer(positions[0]);
   cx.reply.array(positions.size());
   for (int64_t index : positions) cx.reply.integer(index);

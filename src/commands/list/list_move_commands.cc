@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/list/list_support.h"
 #include "commands/map_room.h"
@@ -18,12 +19,15 @@ constexpr size_t kElementsPerRecordMax = 1024;
 // Copies of the elements at one end of a list, nearest first. They outlive changes of the list.
 class CopiedElements {
  public:
-  CopiedElements(const ListValue& list, ListEnd end, size_t count) {
+  // They are incomplete if `memory` refuses them.
+  CopiedElements(const ListValue& list, ListEnd end, size_t count, CommandMemory& memory) {
+    if (!memory.take(count * (sizeof(size_t) + sizeof(Bytes)))) return;
     std::vector<size_t> sizes(count);
     ListCursor cursor = list.end(end);
     for (size_t& size : sizes) {
       char digits[kIntTextMax];
       const Bytes element = cursor.value().text(digits);
+      if (!memory.take(2 * element.size())) return;  // The string doubles.
       joined_ += element;
       size = element.size();
       end == ListEnd::kFront ? cursor.next() : cursor.previous();
@@ -150,7 +154,10 @@ void move_elements(Context& cx, Args args, const ListMultiMove& move) {
   if (!type_or_absent(cx, source_found, Type::kList)) return;
   const size_t count = std::min(move.count_max, list_size(source_found.entry));
   if (count < move.count_min) return cx.reply.null_array();
-  CopiedElements moved(list_value(cx, source_key, source_found), move.from, count);
+  CommandMemory memory(cx);
+  CopiedElements moved(list_value(cx, source_key, source_found), move.from, count, memory);
+  const size_t bytes = moved.joined().size() + count * sizeof(uint64_t);
+  if (!memory.finish() || !reserve_for_write(cx, bytes, bytes)) return;
   if (!type_or_absent(cx, cx.keys.edit(target_key), Type::kList)) return;
   const int db = cx.keys.db();
   if (enters_limited_map(cx, db, source_key, db, target_key) &&

@@ -139,6 +139,7 @@ class EntryProcessor final : public MapTask {
     return std::nullopt;
   }
 
+  size_t collected_bytes() const override { return results_.bytes(); }
   bool is_admitted() override { return MapTask::is_admitted() && check_not_killed(); }
   bool check_not_killed() {
     if (is_killed_.load(std::memory_order_relaxed)) fail("ERR killed by the user");

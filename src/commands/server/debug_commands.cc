@@ -17,6 +17,7 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "commands/cluster/bus_faults.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/search/index_export.h"
 #include "commands/values.h"
@@ -30,6 +31,7 @@
 #include "keyspace/upkeep.h"
 #include "rdb/codec.h"
 #include "rdb/digest.h"
+#include "rdb/dump_memory.h"
 #include "script/command_host.h"
 #include "script/library_data.h"
 #include "server_state/server.h"
@@ -135,6 +137,8 @@ void debug_object(Context& cx, Args args) {
   if (!found) return cx.reply.error(err::kNoSuchKey);
   const MaterializedEntry whole(cx.keys.at(key), *found.entry);
   if (!whole) return cx.reply.error(tier::error_of(whole.fault()));
+  CommandMemory memory(cx);
+  if (!memory.reserve(rdb::dump_memory_bytes(*whole))) return;
   const int64_t clock_ms = cx.keys.at(key).clock_ms();
   const uint32_t idle_s = found->idle_seconds(clock_ms);
   // Idle seconds are those of the monotonic clock, and do not begin when Unix seconds do.

@@ -9,6 +9,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "commands/set/set_support.h"
@@ -57,9 +58,18 @@ void intersect_sets(Operands& sets, const Visit& visit) {
   });
 }
 
-void unite_sets(const Views& views, SetBuilder* result) {
+// Returns true if the member is new, and has found memory.
+bool add_reserved(SetBuilder& set, const SetMember& member, CommandMemory& memory) {
+  const size_t bytes = member.bytes.size() + member.bytes.size() / 8 + kIntTextMax;
+  if (!memory.take(bytes)) return false;
+  if (set.add(member)) return true;
+  memory.put_back(bytes);
+  return false;
+}
+
+void unite_sets(const Views& views, CommandMemory& memory, SetBuilder* result) {
   for (const SetView& view : views) {
-    view.for_each([&](const SetMember& member) { result->add(member); });
+    view.for_each([&](const SetMember& member) { add_reserved(*result, member, memory); });
   }
 }
 
@@ -67,12 +77,12 @@ void unite_sets(const Views& views, SetBuilder* result) {
 // for all of them.
 class OtherSets {
  public:
-  OtherSets(Context& cx, const Key& key, const Views& views)
+  OtherSets(Context& cx, const Key& key, const Views& views, CommandMemory& memory)
       : others_(views.begin() + 1, views.end()), united_(cx.keys.at(key).heap(), set_limits(cx)) {
     size_t size_of_others = 0;
     for (const SetView& other : others_) size_of_others += other.size();
     if (others_.empty() || 2 * size_of_others >= views[0].size() * (others_.size() - 1)) return;
-    unite_sets(others_, &united_);
+    unite_sets(others_, memory, &united_);
     others_.clear();
     if (!united_.empty()) others_.push_back(united_.view());
   }
@@ -87,23 +97,24 @@ class OtherSets {
 
 // Visits what is in the first of the sets and in none of the others.
 template <typename Visit>
-void subtract_sets(Context& cx, const Key& key, const Operands& sets, const Visit& visit) {
+void subtract_sets(Context& cx, const Key& key, const Operands& sets, CommandMemory& memory,
+                   const Visit& visit) {
   if (sets.lacks_first) return;
-  const OtherSets others(cx, key, sets.views);
+  const OtherSets others(cx, key, sets.views, memory);
   sets.views[0].for_each([&](const SetMember& member) {
     if (!others.contain(member)) visit(member);
   });
 }
 
 // Counts up to `limit`. The members of the largest set are not copied. Sorts the sets.
-size_t count_union(Context& cx, const Key& key, Views& views, size_t limit) {
+size_t count_union(Context& cx, const Key& key, Views& views, size_t limit, CommandMemory& memory) {
   if (views.empty()) return 0;
   std::ranges::sort(views, std::ranges::greater(), &SetView::size);
   size_t count = views[0].living();
   SetBuilder seen(cx.keys.at(key).heap(), set_limits(cx));
   for (size_t i = 1; i < views.size() && count < limit; i++) {
     views[i].visit_while([&](const SetMember& member) {
-      if (!views[0].contains(member) && seen.add(member)) count++;
+      if (!views[0].contains(member) && add_reserved(seen, member, memory)) count++;
       return count < limit;
     });
   }
@@ -136,7 +147,8 @@ void reply_members(Context& cx, const std::vector<SetText>& members) {
 }
 
 // The destination, which is the command's first key, gets the set, and the reply is its size.
-void store_set(Context& cx, Args args, SetBuilder& result, Event event) {
+void store_set(Context& cx, Args args, SetBuilder& result, CommandMemory& memory, Event event) {
+  if (!memory.finish()) return;
   const Key key = args.key(0);
   const Found found = cx.keys.edit(key);
   const size_t size = result.size();
@@ -144,7 +156,9 @@ void store_set(Context& cx, Args args, SetBuilder& result, Event event) {
     if (found) cx.keys.remove(key, found, Event::kDel);
     return cx.reply.integer(0);
   }
-  if (!value_fits_map(cx, cx.keys.db(), key, result.value())) return;
+  const Value value = result.value();
+  if (!value_fits_map(cx, cx.keys.db(), key, value)) return;
+  if (value.collection != nullptr && !reserve_for_write(cx, 0, value.collection->bytes())) return;
   if (!written(cx, result.put(cx.keys.at(key), cx.keys.db(), key, found, event))) return;
   cx.reply.integer(static_cast<int64_t>(size));
 }
@@ -184,23 +198,25 @@ std::optional<CardOptions> parse_card_options(Context& cx, Args args, bool may_a
 void cmd_sinter(Context& cx, Args args) {
   std::optional<Operands> sets = open_sets(cx, args, 0);
   if (!sets) return;
+  CommandMemory memory(cx);
   std::vector<SetText> members;
   intersect_sets(*sets, [&](const SetMember& member) {
-    members.push_back(member);
+    memory.push(members, member);
     return true;
   });
-  reply_members(cx, members);
+  if (memory.finish()) reply_members(cx, members);
 }
 
 void cmd_sinterstore(Context& cx, Args args) {
   std::optional<Operands> sets = open_sets(cx, args, 1);
   if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
+  CommandMemory memory(cx);
   intersect_sets(*sets, [&](const SetMember& member) {
-    result.add(member);
+    add_reserved(result, member, memory);
     return true;
   });
-  store_set(cx, args, result, Event::kSinterstore);
+  store_set(cx, args, result, memory, Event::kSinterstore);
 }
 
 void cmd_sintercard(Context& cx, Args args) {
@@ -217,7 +233,9 @@ void cmd_sunion(Context& cx, Args args) {
   std::optional<Operands> sets = open_sets(cx, args, 0);
   if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  unite_sets(sets->views, &result);
+  CommandMemory memory(cx);
+  unite_sets(sets->views, memory, &result);
+  if (!memory.finish()) return;
   cx.reply.set(result.size());
   if (result.empty()) return;
   result.view().for_each([&](const SetMember& member) { listpack::reply_bulk(cx.reply, member); });
@@ -228,27 +246,30 @@ void cmd_sunioncard(Context& cx, Args args) {
   if (!options) return;
   std::optional<Operands> sets = open_sets(cx, args, 0);
   if (!sets) return;
+  CommandMemory memory(cx);
   const size_t count = options->approximates
                            ? estimate_union(sets->views, options->limit)
-                           : count_union(cx, args.key(0), sets->views, options->limit);
-  cx.reply.integer(static_cast<int64_t>(count));
+                           : count_union(cx, args.key(0), sets->views, options->limit, memory);
+  if (memory.finish()) cx.reply.integer(static_cast<int64_t>(count));
 }
 
 void cmd_sunionstore(Context& cx, Args args) {
   std::optional<Operands> sets = open_sets(cx, args, 1);
   if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  unite_sets(sets->views, &result);
-  store_set(cx, args, result, Event::kSunionstore);
+  CommandMemory memory(cx);
+  unite_sets(sets->views, memory, &result);
+  store_set(cx, args, result, memory, Event::kSunionstore);
 }
 
 void cmd_sdiff(Context& cx, Args args) {
   std::optional<Operands> sets = open_sets(cx, args, 0);
   if (!sets) return;
+  CommandMemory memory(cx);
   std::vector<SetText> members;
-  subtract_sets(cx, args.key(0), *sets,
-                [&](const SetMember& member) { members.push_back(member); });
-  reply_members(cx, members);
+  subtract_sets(cx, args.key(0), *sets, memory,
+                [&](const SetMember& member) { memory.push(members, member); });
+  if (memory.finish()) reply_members(cx, members);
 }
 
 void cmd_sdiffcard(Context& cx, Args args) {
@@ -257,7 +278,9 @@ void cmd_sdiffcard(Context& cx, Args args) {
   const std::optional<Operands> sets = open_sets(cx, args, 0);
   if (!sets) return;
   if (sets->lacks_first) return cx.reply.integer(0);
-  const OtherSets others(cx, args.key(0), sets->views);
+  CommandMemory memory(cx);
+  const OtherSets others(cx, args.key(0), sets->views, memory);
+  if (!memory.finish()) return;
   size_t count = 0;
   sets->views[0].visit_while(
       [&](const SetMember& member) { return others.contain(member) || ++count < options->limit; });
@@ -268,8 +291,10 @@ void cmd_sdiffstore(Context& cx, Args args) {
   std::optional<Operands> sets = open_sets(cx, args, 1);
   if (!sets) return;
   SetBuilder result(cx.keys.at(args.key(0)).heap(), set_limits(cx));
-  subtract_sets(cx, args.key(0), *sets, [&](const SetMember& member) { result.add(member); });
-  store_set(cx, args, result, Event::kSdiffstore);
+  CommandMemory memory(cx);
+  subtract_sets(cx, args.key(0), *sets, memory,
+                [&](const SetMember& member) { add_reserved(result, member, memory); });
+  store_set(cx, args, result, memory, Event::kSdiffstore);
 }
 
 constexpr KeyUse kSetStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, -1, 1}, "RO access"}};

@@ -2,6 +2,7 @@
 #include "command_api/changes/effects.h"
 #include "command_api/scan_arguments.h"
 #include "command_api/scan_pace.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/set/set_support.h"
 
@@ -143,12 +144,14 @@ void cmd_sscan(Context& cx, Args args) {
   }
   ScanArguments options;
   if (!parse_scan_arguments(cx, args.argv().subspan(3), ScanExtra::kNone, &options)) return;
+  CommandMemory memory(cx);
   std::vector<SetMember> members;
   const uint64_t next =
       scan_members(set_view(cx, *entry), *cursor, options, members, [&](const SetMember& member) {
         char digits[kIntTextMax];
-        if (options.pattern.takes(member.text(digits))) members.push_back(member);
+        if (options.pattern.takes(member.text(digits))) memory.push(members, member);
       });
+  if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
   cx.reply.array(members.size());
   for (const SetMember& member : members) listpack::reply_bulk(cx.reply, member);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "command_api/changes/effects.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/repeated_draws.h"
 #include "commands/set/set_support.h"
@@ -73,6 +74,7 @@ void cmd_spop(Context& cx, Args args) {
   const SetView view = set_view(cx, *found.entry);
   const size_t living = view.living();
   const size_t popped = std::min(static_cast<size_t>(*count), living);
+  if (!reserve_for_removal(cx, key, popped)) return;
   cx.reply.set(popped);
   Popped record(cx, key);
   const auto reply = [&](const SetMember& member) {
@@ -101,6 +103,10 @@ void cmd_spop(Context& cx, Args args) {
 
 // Distinct members when they are few of many: drawn until so many are distinct.
 void reply_by_drawing(Context& cx, const SetView& view, size_t count) {
+  constexpr size_t kBytesPerDrawn = 48;  // a node and a bucket
+  CommandMemory memory(cx);
+  if (!memory.reserve(count * kBytesPerDrawn)) return;
+  cx.reply.array(count);
   std::unordered_set<Bytes> drawn;  // only tables get here: their members are texts that stay
   drawn.reserve(count);
   while (drawn.size() < count) {
@@ -135,10 +141,10 @@ void cmd_srandmember(Context& cx, Args args) {
   }
   const size_t living = view.living();
   const size_t distinct = std::min(static_cast<size_t>(count), living);
-  cx.reply.array(distinct);
   constexpr size_t kFewOfMany = 3;  // then a draw is rarely of one that was drawn before
   const bool draws_well = view.content().table != nullptr && living == view.size();
   if (draws_well && distinct * kFewOfMany <= living) return reply_by_drawing(cx, view, distinct);
+  cx.reply.array(distinct);
   view.part(
       distinct, [&](const SetMember& member) { listpack::reply_bulk(cx.reply, member); },
       [](const SetMember&) {});

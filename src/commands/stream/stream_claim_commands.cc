@@ -209,6 +209,9 @@ void cmd_xautoclaim(Context& cx, Args args) {
   Claim claim{.cx = cx, .key = args.key(), .consumer_name = args[3]};
   const std::optional<AutoClaimArguments> arguments = parse_autoclaim(cx, args, &claim);
   if (!arguments || !claim.find_group(args[1], args[2])) return;
+  const size_t most =
+      std::min(static_cast<size_t>(arguments->limit), claim.group->pending().size());
+  if (!reserve_for_deliveries(cx, most)) return;
   claim.begin();
   constexpr int64_t kLookedAtPerEntry = 10;  // entries looked at for each that may be returned
   int64_t left = arguments->limit;

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
+#include "commands/command_memory.h"
 
 namespace cobnut {
 namespace {
@@ -97,6 +98,12 @@ SeenConsumer see_consumer(Context& cx, StreamValue& stream, ConsumerGroup& group
   if (created) consumer = group.create_consumer(stream, name, now_ms);
   consumer->seen_ms = now_ms;
   return {consumer, created};
+}
+
+bool reserve_for_deliveries(Context& cx, size_t entries) {
+  constexpr size_t kBytesPerEntry = 192;  // its pending entry, and its id as a number and as text
+  constexpr size_t kRecordedIdBytes = 20;
+  return reserve_for_write(cx, entries * kBytesPerEntry, entries * kRecordedIdBytes);
 }
 
 void record_ids(Context& cx, const Key& key, std::vector<Bytes> command,

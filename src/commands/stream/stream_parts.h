@@ -100,6 +100,9 @@ inline std::string stream_id_text(StreamId id) {
   char text[kStreamIdTextMax];
   return {text, format_stream_id(id, text)};
 }
+// Reserves memory for a command that makes so many entries pending, or claims them. False: the
+// error is replied.
+bool reserve_for_deliveries(Context& cx, size_t entries);
 // "XDEL key id ...", "XACK key group id ...": `command` are the arguments before the ids.
 void record_ids(Context& cx, const Key& key, std::vector<Bytes> command,
                 std::span<const StreamId> ids);

@@ -337,9 +337,31 @@ bool deliver_sources(Context& cx, Args args, const ReadArguments& arguments,
   return true;
 }
 
+// Returns an upper bound of the entries that XREADGROUP delivers. If that is high, it counts the
+// new entries, since a group has mostly read nearly all of a long stream.
+size_t deliveries_max(const ReadArguments& arguments, std::span<const StreamSource> sources) {
+  constexpr size_t kUncountedMax = 1000;
+  const size_t limit =
+      std::min(arguments.limit == 0 ? SIZE_MAX : arguments.limit, arguments.max_count);
+  size_t sum = 0;
+  for (const StreamSource& source : sources) {
+    size_t count = std::min(limit, source.stream->length());
+    if (count > kUncountedMax) {
+      const bool is_history = source.after != kStreamIdMax;
+      count = is_history || arguments.claim_idle_ms ? source.group->pending().size() : 0;
+      StreamValue::Reader reader(*source.stream, source.group->last_id, kStreamIdMax);
+      for (StreamEntry entry; !is_history && count < limit && reader.next(&entry);) count++;
+    }
+    sum += std::min(count, limit);
+  }
+  return sum;
+}
+
 // False: they have nothing, and nothing is replied.
 bool read_sources(Context& cx, Args args, const ReadArguments& arguments,
                   std::vector<StreamSource> sources) {
+  if (arguments.of_group && !reserve_for_deliveries(cx, deliveries_max(arguments, sources)))
+    return true;
   if (arguments.of_group) see_consumers(cx, args, sources, arguments.consumer);
   if (arguments.of_group && (arguments.claim_idle_ms || arguments.has_budget()))
     return deliver_sources(cx, args, arguments, sources);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "commands/string/comparison.h"
@@ -252,8 +253,14 @@ void cmd_lcs(Context& cx, Args args) {
   const Bytes a = found_a ? found_a->text(buffer_a) : Bytes();
   const Bytes b = found_b ? found_b->text(buffer_b) : Bytes();
   if (!lcs_size_allowed(cx, a, b)) return;
+  // The table has a word for each byte of `a` and each 64 bytes of `b`.
+  const size_t path_bytes = a.size() * ((b.size() + 63) / 64) * sizeof(uint64_t) +
+                            std::min(a.size(), b.size()) * 2 * sizeof(LcsRange);
+  CommandMemory memory(cx);
+  if (!memory.reserve(a.size() + (options.length ? 0 : path_bytes))) return;
   const Lcs lcs =
       longest_common_subsequence(a, b, options.length ? LcsOutput::kLength : LcsOutput::kPath);
+  if (!memory.finish()) return;
   if (options.indexes) return reply_lcs_indexes(cx, lcs, options);
   if (options.length) return cx.reply.integer(lcs.length);
   cx.reply.bulk(lcs.common);

@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
@@ -173,20 +174,24 @@ double weighed(double score, double weight, Aggregate aggregate) {
 }
 
 // REQUIRES: the largest input is the last.
-void unite(const std::vector<Operand>& inputs, Aggregate aggregate, ZsetResult* result) {
+void unite(const std::vector<Operand>& inputs, Aggregate aggregate, CommandMemory& memory,
+           ZsetResult* result) {
   size_t expected = 0;
   for (const Operand& input : inputs) expected += input.size();
   expected = std::min(expected, 2 * inputs.back().size());  // many inputs may well overlap
+  if (!memory.take(expected * kZsetResultBytes)) return;
   result->reserve(expected);
   listpack::EntrySet members(expected);  // a member's place is its index in the result, plus 1
   for (const Operand& input : inputs) {
     input.visit_all([&](Bytes member, double score) {
+      if (result->size() >= expected && !memory.take(kZsetResultBytes)) return;
       const double value = weighed(score, input.weight, aggregate);
       ASSERT(result->size() < UINT32_MAX);
       const auto is_equal = [&](uint32_t at) { return (*result)[at - 1].member == member; };
       const auto next = static_cast<uint32_t>(result->size() + 1);
       const uint32_t place = members.find_or_add(member, next, is_equal);
       if (place == next) return result->add(member, value);
+      if (result->size() >= expected) memory.put_back(kZsetResultBytes);
       double& total = (*result)[place - 1].score;
       total = aggregated(total, value, aggregate);
     });
@@ -209,21 +214,22 @@ void intersect(const std::vector<Operand>& inputs, Aggregate aggregate, Found fo
   });
 }
 
-void subtract(const std::vector<Operand>& inputs, ZsetResult* result) {
+void subtract(const std::vector<Operand>& inputs, CommandMemory& memory, ZsetResult* result) {
   const std::span<const Operand> others = std::span(inputs).subspan(1);
   inputs[0].visit_all([&](Bytes member, double score) {
     for (const Operand& input : others) {
       if (input.score(member)) return;
     }
-    result->add(member, score);
+    if (memory.take(kZsetResultBytes)) result->add(member, score);
   });
 }
 
 void compute(const std::vector<Operand>& inputs, Operation operation, Aggregate aggregate,
-             ZsetResult* result) {
-  if (operation == Operation::kDifference) return subtract(inputs, result);
-  if (operation == Operation::kUnion) return unite(inputs, aggregate, result);
+             CommandMemory& memory, ZsetResult* result) {
+  if (operation == Operation::kDifference) return subtract(inputs, memory, result);
+  if (operation == Operation::kUnion) return unite(inputs, aggregate, memory, result);
   intersect(inputs, aggregate, [&](Bytes member, double score) {
+    if (!memory.take(kZsetResultBytes)) return false;
     result->add(member, score);
     return true;
   });
@@ -267,8 +273,11 @@ void run(Context& cx, Args args, size_t at, Operation operation, Form form, Even
   reopen(cx, &inputs);
   if (operation != Operation::kDifference) sort_by_size(&inputs);
   if (form == Form::kCounted) return reply_counted(cx, inputs, parsed.limit);
+  CommandMemory memory(cx);
   ZsetResult result;
-  compute(inputs, operation, parsed.aggregate, &result);
+  compute(inputs, operation, parsed.aggregate, memory, &result);
+  result.sorted();  // The sort needs a buffer.
+  if (!memory.finish()) return;
   if (form == Form::kStored) return reply_stored(cx, Key(args[1]), result, event);
   reply_result(cx, result, parsed.with_scores);
 }

@@ -1,6 +1,7 @@
 // Sorted sets: commands that wait until there is an element. executor/waits/key_waits.h has what
 // happens then.
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "executor/waits/key_waits.h"
@@ -38,6 +39,7 @@ void take_members(Context& cx, Args args, size_t at) {
   const std::optional<ZsetMultiPop> parsed = parse_zset_multi_pop(cx, args, 2);
   const Key key = args.key(at);
   auto zset = zset_to_edit(cx, key);
+  if (!reserve_for_removal(cx, key, parsed->count)) return;
   cx.reply.array(2);
   cx.reply.bulk(key.bytes);
   reply_popped(cx, *zset, parsed->end, parsed->count, true);

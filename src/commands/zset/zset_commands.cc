@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/map_room.h"
 #include "server_state/server.h"
@@ -94,6 +95,10 @@ void reply_stored(Context& cx, const Key& destination, ZsetResult& result, Event
       keyspace.remove(db, destination, found, Event::kDel);
     return cx.reply.integer(0);
   }
+  constexpr size_t kBytesPerElement = 48;  // its score, and its place in the tree and the index
+  size_t bytes = result.size() * sizeof(double);
+  for (size_t i = 0; i < result.size(); i++) bytes += result[i].member.size();
+  if (!reserve_for_write(cx, bytes + result.size() * kBytesPerElement, bytes)) return;
   // The value is built first, since the result may view the destination's old members.
   std::string pack;
   const Value value = result.build(keyspace.heap(), zset_limits(cx), &pack);

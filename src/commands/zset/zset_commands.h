@@ -46,6 +46,8 @@ std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t 
 // Whether it has elements that have not expired.
 bool has_living(const ZsetView& zset);
 
+// Bytes for each element of a ZsetResult, with its share of the vector's growth and of the sort.
+constexpr size_t kZsetResultBytes = 96;
 // Stores what `result` holds, and replies its size. An empty result removes the key.
 void reply_stored(Context& cx, const Key& destination, ZsetResult& result, Event event);
 

@@ -8,6 +8,7 @@
 #include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
 #include "command_api/scan_pace.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/repeated_draws.h"
 #include "commands/zset/zset_commands.h"
@@ -92,7 +93,8 @@ void zpop(Context& cx, Args args, ZsetEnd end) {
   }
   const Key key = args.key();
   auto zset = zset_to_edit(cx, key);
-  if (zset) reply_popped(cx, *zset, end, count, cx.reply.resp() > 2 && args.size() == 3);
+  if (zset && reserve_for_removal(cx, key, count))
+    reply_popped(cx, *zset, end, count, cx.reply.resp() > 2 && args.size() == 3);
 }
 
 void cmd_zpopmin(Context& cx, Args args) { zpop(cx, args, ZsetEnd::kLow); }
@@ -106,6 +108,7 @@ void cmd_zmpop(Context& cx, Args args) {
     auto zset = zset_to_edit(cx, key);
     if (!zset) return;
     if (!has_living(*zset)) continue;
+    if (!reserve_for_removal(cx, key, parsed->count)) return;
     cx.reply.array(2);
     cx.reply.bulk(key.bytes);
     return reply_popped(cx, *zset, parsed->end, parsed->count, true);
@@ -186,6 +189,8 @@ void reply_sample(Context& cx, const ZsetView& zset, size_t count, bool with_sco
   };
   size_t unseen = zset.living(0, zset.size());
   size_t left = std::min(count, unseen);
+  CommandMemory memory(cx);  // for draw_ranks(), whose vector doubles
+  if (left < unseen && !memory.reserve(std::min(unseen, 3 * left) * 2 * sizeof(size_t))) return;
   reply_elements_header(cx, left, with_scores);
   if (left == unseen) return zset.visit_all(reply);
   if (!zset.may_have_expired()) {
@@ -239,11 +244,14 @@ void cmd_zscan(Context& cx, Args args) {
     std::string member;
     double score;
   };
+  CommandMemory memory(cx);
   std::vector<Seen> seen;  // their number comes first in the reply
   const uint64_t next =
       scan_members(*zset, *cursor, options, seen, [&](Bytes member, double score) {
-        if (options.pattern.takes(member)) seen.push_back({std::string(member), score});
+        if (options.pattern.takes(member))
+          memory.push(seen, {std::string(member), score}, member.size());
       });
+  if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
   cx.reply.array(seen.size() * (options.no_values ? 1 : 2));
   char digits[kDoubleTextMax];

@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/zset/zset_commands.h"
 #include "server_state/server.h"
@@ -238,10 +239,12 @@ void cmd_zrangestore(Context& cx, Args args) {
   const auto zset = zset_to_read(cx, source);
   if (!zset) return;
   const Zset::Slice slice = slice_of(*zset, *range, options);
+  CommandMemory memory(cx);
+  if (!memory.reserve(slice.shown * kZsetResultBytes)) return;
   ZsetResult result;
   result.reserve(slice.shown);
   zset->visit(slice, [&](Bytes member, double score) { result.add(member, score); });
-  reply_stored(cx, destination, result, Event::kZrangestore);
+  if (memory.finish()) reply_stored(cx, destination, result, Event::kZrangestore);
 }
 
 // -- counting and removing
@@ -273,6 +276,7 @@ void remove_range(Context& cx, Args args, By by, Event event) {
       zset->erase_ranks(ranks.begin, count);
       zset->commit(event);
     } else {  // a range of members is any range while their scores differ
+      if (!reserve_for_removal(cx, key, count)) return;
       erase_ranks_by_name(cx, *zset, ranks.begin, count, event);
     }
   }

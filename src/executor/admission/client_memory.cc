@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
+#include "memory/reservation.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -25,7 +26,8 @@ uint64_t buffer_bytes(const ClientInfo& client) {
 
 void limit_client_memory(Server& server) {
   const uint64_t limit = client_limit(server.options.current());
-  if (limit == 0) return;
+  const uint64_t overdraft = memory_overdraft();
+  if (limit == 0 && overdraft == 0) return;
   std::vector<std::pair<uint64_t, std::shared_ptr<ClientInfo>>> by_bytes;
   uint64_t total = 0;
   for (auto& client : server.clients.all()) {
@@ -34,17 +36,21 @@ void limit_client_memory(Server& server) {
     if (bytes > 0 && !client->no_evict.load(std::memory_order_relaxed))
       by_bytes.emplace_back(bytes, std::move(client));
   }
-  if (total <= limit) return;
+  if (overdraft == 0 && total <= limit) return;
+  const uint64_t affordable = total - std::min(total, overdraft);
   std::ranges::sort(by_bytes, [](const auto& a, const auto& b) { return a.first > b.first; });
   for (const auto& [bytes, client] : by_bytes) {
-    log::warning("net", "client %s has %llu bytes in its buffers, above maxmemory-clients: closed",
-                 client->address.c_str(), static_cast<unsigned long long>(bytes));
+    const bool is_over_limit = limit > 0 && total > limit;
+    if (!is_over_limit && (total <= affordable || bytes <= MemoryReservation::kUncheckedBytes))
+      return;
+    log::warning("net", "client %s has %llu bytes in its buffers, %s: closed",
+                 client->address.c_str(), static_cast<unsigned long long>(bytes),
+                 is_over_limit ? "above maxmemory-clients" : "and the process is out of memory");
     client->kill();
     server.clients.remove(client->id);
     server.kick(*client);
     server.samples.clients_evicted.fetch_add(1, std::memory_order_relaxed);
     total -= bytes;
-    if (total <= limit) return;
   }
 }
 

@@ -36,7 +36,8 @@ inline size_t reply_bytes_max(const Session& session, const Options& options) {
 }
 
 // Enforces maxmemory-clients by disconnecting the clients with the largest buffers until the total
-// is within the limit. Any loop may call it. It runs about ten times a second.
+// is within the limit. It also disconnects those with large buffers if the process is about to run
+// out of memory. Any loop may call it. It runs about ten times a second.
 void limit_client_memory(Server& server);
 
 }  // namespace cobnut

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "executor/admission/client_memory.h"
 #include "executor/eviction/eviction.h"
 #include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
@@ -53,6 +54,8 @@ void RssGuard::look(int64_t now_ms) {
   const size_t quiet_ms = (mark - std::min(mark, resident)) / (kGrowthPerMs * server_.loops.size());
   next_look_ms_ = now_ms + static_cast<int64_t>(std::clamp<size_t>(quiet_ms, 1, kLookMsMax));
   if (resident > std::max(mark, before)) {
+    // Keys can fill the rest of the container between two regular checks of the clients.
+    if (resident > server_.machine_bytes / 8 * 7) limit_client_memory(server_);
     const size_t growth = resident - std::max(mark, before);
     const int64_t cost_us = std::min(static_cast<int64_t>(growth / kGrowthPerDebtUs), kDebtUsMax);
     debt_us_ = std::min(debt_us_ + cost_us, kDebtUsMax);

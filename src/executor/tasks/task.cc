@@ -5,11 +5,13 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "executor/admission/admission.h"
+#include "executor/admission/client_memory.h"
 #include "executor/admission/request_keys.h"
 #include "executor/key_serving.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/tier/loop_reads.h"
 #include "executor/waits/pause_reason.h"
+#include "memory/reservation.h"
 
 namespace cobnut {
 
@@ -56,9 +58,15 @@ void Task::work_until(int64_t deadline_us) {
   if (!fiber_) fiber_.emplace([this] { write_output(); }, traits_.work);
   slice_end_us_ = deadline_us;
   if (resume_fiber()) return reply_and_delete();
-  // For maxmemory-clients, what it has written counts as a reply that is on its way.
-  const size_t bytes = output_.written() + session().output.bytes();
-  session().info().output_bytes.store(bytes, std::memory_order_relaxed);
+  count_reply_memory();
+}
+
+// For maxmemory-clients, what the task has written counts as a reply that is on its way. Many tasks
+// can write much between two regular checks, so each megabyte causes another check.
+void Task::count_reply_memory() {
+  const size_t bytes = output_.written() + collected_bytes() + session().output.bytes();
+  const size_t before = session().info().output_bytes.exchange(bytes, std::memory_order_relaxed);
+  if (bytes >> 20 > before >> 20) limit_client_memory(server);
 }
 
 // True: the fiber has ended.
@@ -77,6 +85,7 @@ void Task::write_output() {
   Reply reply(output_, client.resp);
   perform(reply);
   output_.close();
+  if (output_.why_cut() == Output::Cut::kNoMemory) fail(no_spare_memory_error());
   if (output_.is_cut()) fail("ERR the result is too large for a reply");
 }
 

@@ -103,6 +103,8 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   virtual void recheck() {}
   virtual void before_lock() {}  // hook called before shards are locked; it may yield
   virtual bool is_admitted();    // returns false if the task has failed or is paused
+  // Returns the size of the parts of the reply that the task keeps in Outputs of its own.
+  virtual size_t collected_bytes() const { return 0; }
   virtual void scan_slice(KeyScan& scan, const KeyScan::Visit& visit);
 
   Session& session() const { return *request_.session; }
@@ -126,6 +128,7 @@ class Task : private TaskScheduler::Work, private MultiShardJob {
   void finished(Mailbox&) final { wake(); }
   bool resume_fiber();
   void count_time_as(WaitKind kind) { home().requests.begin_wait(session(), kind); }
+  void count_reply_memory();
   void reply_and_delete();
 
   // -- Functions that run on the fiber

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <memory>
 
+#include "memory/reservation.h"
+
 namespace cobnut::json {
 namespace {
 
@@ -19,7 +21,12 @@ char* Buffer::grow(size_t bytes) {
   const size_t capacity = std::min(std::max({used + bytes, 2 * used, kSpareBytes}), most);
   char* const old = begin_ == first_ ? nullptr : begin_;
   char* block = nullptr;
-  if (!has_failed_ && used + bytes <= most) {
+  const auto may_take = [&] {
+    if (memory_ == nullptr || capacity <= kSpareBytes) return true;
+    memory_->release();
+    return memory_->take(capacity);
+  };
+  if (!has_failed_ && used + bytes <= most && may_take()) {
     const bool takes_spare = capacity == kSpareBytes && spare_block != nullptr;
     block = takes_spare ? spare_block.release() : static_cast<char*>(realloc(old, capacity));
   }

@@ -9,6 +9,10 @@
 
 #include "base/bytes.h"
 
+namespace cobnut {
+class MemoryReservation;
+}
+
 namespace cobnut::json {
 
 // Copies `bytes`, and returns the end of the copy. Up to 16 bytes are copied without a library
@@ -38,7 +42,9 @@ class Buffer {
   // limit.
   static constexpr size_t kSpareBytes = 256 << 10;
 
-  explicit Buffer(size_t limit = UINT32_MAX) : limit_(limit) {}
+  // With `memory`, it also fails if that refuses a larger block.
+  explicit Buffer(size_t limit = UINT32_MAX, MemoryReservation* memory = nullptr)
+      : limit_(limit), memory_(memory) {}
   ~Buffer() {
     if (begin_ != first_) release();
   }
@@ -78,6 +84,7 @@ class Buffer {
   char* end_ = first_;
   char* room_end_ = first_ + kFirstBytes;
   const size_t limit_;
+  MemoryReservation* const memory_;
   bool has_failed_ = false;
 };
 

@@ -64,6 +64,7 @@ class Change {
   size_t edit_count() const { return edit_count_; }
   uint32_t depth() const { return depth_; }
   bool grows() const { return growth_ > 0; }
+  size_t growth() const { return growth_; }  // an upper bound, in bytes
   // Returns an upper bound on the size of the document after the change.
   size_t size() const { return root_.whole_size() + growth_; }
   // Returns true if remove() was called for every child of the root.

@@ -84,9 +84,18 @@ bool Work::fail_by_steps() {
               std::to_string(kStepsPerByte) + " for each byte of the document");
 }
 
-bool Work::fail_by_locations() {
-  return !failed() &&
-         fail("ERR the path leads to more than " + std::to_string(kLocationsMax) + " values");
+// The vectors and the arena grow by doubling, so the next locations take at most twice as much as
+// the work has now.
+bool Work::reserve_locations() {
+  if (failed()) return false;
+  if (locations_ < 0)
+    return fail("ERR the path leads to more than " + std::to_string(kLocationsMax) + " values");
+  unreserved_below_ = std::max<int64_t>(locations_ - kLocationsPerReservation, 0);
+  const size_t wanted = 2 * memory_.heap_bytes();
+  if (wanted <= reserved_bytes_) return true;
+  reservation_.release();
+  reserved_bytes_ = wanted;
+  return reservation_.take(wanted) || fail(no_spare_memory_error());
 }
 
 std::optional<Child> Work::member(Node object, Bytes name) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "memory/query_budget.h"
+#include "memory/reservation.h"
 #include "types/json/buffer.h"
 #include "types/json/node.h"
 
@@ -37,6 +38,7 @@ using Nodes = std::pmr::vector<Node>;
 // no old copies behind.
 class WorkMemory final : public std::pmr::memory_resource {
  public:
+  size_t heap_bytes() const { return heap_.used_bytes; }
   void draw_on(QueryBudget& budget) { heap_.charge.emplace(budget, QueryBudget::Kind::kCommand); }
   // Allocates a block that lives as long as this object. The caller does not free it.
   void* allocate_lasting(size_t bytes, size_t alignment) {
@@ -76,7 +78,11 @@ class Work {
   explicit Work(bool has_limits = true) {
     if (!has_limits) lift_limits();
   }
-  void lift_limits() { steps_ = locations_ = INT64_MAX / 2; }  // REQUIRES: !failed()
+  void lift_limits() {  // REQUIRES: !failed()
+    steps_ = locations_ = INT64_MAX / 2;
+    unreserved_below_ = 0;
+  }
+  bool has_limits() const { return locations_ <= kLocationsMax; }
   void draw_on(QueryBudget& budget) { memory_.draw_on(budget); }
 
   void allow_for(size_t bytes) { steps_ += kStepsPerByte * static_cast<int64_t>(bytes); }
@@ -95,7 +101,9 @@ class Work {
       locations_ = locations;
     }
   }
-  bool spend_location() { return (--locations_ >= 0 || fail_by_locations()) && spend(1); }
+  bool spend_location() {
+    return (--locations_ >= unreserved_below_ || reserve_locations()) && spend(1);
+  }
   bool fail(std::string error);  // keeps the first error, and always returns false
   bool failed() const { return !error_.empty(); }
   const std::string& error() const { return error_; }  // the complete text of the error reply
@@ -118,11 +126,17 @@ class Work {
   const Location* keep(const Location& location);  // copies the location and its parents
 
  private:
+  static constexpr int64_t kLocationsPerReservation = 1024;
+
   [[gnu::cold]] bool fail_by_steps();
-  [[gnu::cold]] bool fail_by_locations();
+  [[gnu::cold]] bool reserve_locations();
 
   WorkMemory memory_;
   int64_t steps_ = kSteps, locations_ = kLocationsMax;
+  // Memory is reserved for the next locations whenever locations_ falls below this.
+  int64_t unreserved_below_ = kLocationsMax - kLocationsPerReservation;
+  MemoryReservation reservation_;
+  size_t reserved_bytes_ = 0;
   std::string error_;
 };
 

@@ -125,16 +125,14 @@ def test_full_server_drains(fixture: Fixture) -> None:
 
 
 def test_copy_of_backlog(fixture: Fixture) -> None:
-    """COPY refuses a queue whose plain record for the AOF would exceed maxmemory, and copies it without the AOF"""
-    for has_log in (True, False):
-        server = start(fixture, *ON, "--appendonly", "yes" if has_log else "no")
-        send(server, additions(5 * JOBS))
-        server.order("CONFIG", "SET", "maxmemory", 3 * JOBS * len(job(0)) + used_memory(server) // 4)
-        for key in (LIST, STREAM):
-            reply = server.ask("COPY", key, "copy", "REPLACE")
-            assert is_error(reply, "OOM the value would take") if has_log else reply == 1, (key, reply)
-        server.order("CONFIG", "SET", "maxmemory", 0)
-        assert server.ask("COPY", LIST, "copy", "REPLACE") == 1
+    """COPY takes a queue whose plain record for the AOF exceeds maxmemory, if the process can spare that memory"""
+    server = start(fixture, *ON, "--appendonly", "yes")
+    send(server, additions(5 * JOBS))
+    server.order("CONFIG", "SET", "maxmemory", 3 * JOBS * len(job(0)) + used_memory(server) // 4)
+    for key in (LIST, STREAM):
+        # The record of the copy before counts as used memory until it is written.
+        until("COPY is admitted", lambda key=key: server.ask("COPY", key, "copy", "REPLACE") == 1)
+        assert server.ask("DUMP", "copy") == server.ask("DUMP", key)
 
 
 def test_full_queues_come_back(fixture: Fixture) -> None:

@@ -1,0 +1,69 @@
+"""Requests that need much more memory than their data."""
+from tests.harness import Fixture, Server, resp, until
+from tests.harness.capped import MB, read_to_end
+from tests.harness.container import start_in_container
+from tests.harness.needs import require
+from tests.harness.values import send
+
+from . import large_keys
+from .full_server import fill, send_at_once, start
+from .large_keys import element
+
+
+def is_refused(reply: object, limit: str) -> bool:
+    return reply == f"OOM the command needs more memory than is left of {limit}"
+
+
+def test_compressed_queues_under_ulimit(fixture: Fixture) -> None:
+    """a queue that is small only in its compressed form gives OOM to what expands it, and serves parts of itself"""
+    flags = ["--threads", 2, "--save", "", "--maxmemory", "64mb", "--compression", "yes", "--appendonly", "yes"]
+    server = fixture.add(Server(fixture.binary, flags, name="a", parent=fixture.folder,
+                                wrapper=["prlimit", f"--data={250 * MB}"]))
+    for kind in large_keys.COMPRESSED:
+        large_keys.store(server, kind, 120 * MB, 4000)
+        assert is_refused(server.ask("DUMP", kind), "the ulimit of 250 MB")
+        assert is_refused(server.ask("COPY", kind, "copy"), "the ulimit of 250 MB")
+    assert is_refused(server.ask("SORT", "list", "ALPHA", "LIMIT", 0, 1), "the ulimit of 250 MB")
+    assert server.ask("EXISTS", "copy") == 0
+    last = server.ask("LLEN", "list") - 1
+    for order, numbers in (("ASC", (1, 2)), ("DESC", (last - 1, last - 2))):
+        assert server.ask("SORT", "list", "BY", "nosort", "LIMIT", 1, 2, order) == [
+            element(number, 4000).encode() for number in numbers]
+
+
+def test_keys_counts_for_maxmemory_clients(fixture: Fixture) -> None:
+    """KEYS ends when its unfinished reply exceeds maxmemory-clients"""
+    with fixture.running(["--save", "", "--maxmemory-clients", "4mb"]) as server:
+        send(server, (["SET", f"{number:01000}", 1] for number in range(60_000)))
+        server.order("SET", "short", "text")
+        before = server.memory_bytes("VmHWM")
+        assert send_at_once(server, [["KEYS", "*"]], 4) == [(b"", 0)] * 4
+        assert server.info("stats")["evicted_clients"] == "4"
+        assert server.memory_bytes("VmHWM") - before < 48 * MB
+
+
+def test_unread_replies_yield_to_keys(fixture: Fixture) -> None:
+    """clients that do not read take the memory of an empty server, and are closed when keys need it"""
+    server = start(fixture, 128)
+    require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+    server.ask("RPUSH", "list", *[b"v" * 1000] * 4000)
+    clients = [fixture.endings.enter_context(server.client()) for _ in range(30)]
+    for client in clients:
+        client.send_requests([["MULTI"], *[["LRANGE", "list", 0, -1]] * 3, ["EXEC"], ["QUIT"]])
+    until("all have run", lambda: "calls=30," in server.info("commandstats").get("cmdstat_exec", ""))
+    fill(server, 2000)
+    assert any(read_to_end(client) < 12_000_000 for client in clients)
+    assert server.ask("GET", "short") == b"text"
+
+
+def test_script_that_grows(fixture: Fixture) -> None:
+    """a script gets an error before the container is full, and its memory is free for the next request"""
+    server = start_in_container(fixture, 128, ["--threads", 2, "--save", ""])
+    server.ask("RPUSH", "list", *[b"v" * 1000] * 4000)
+    for script in ("local t = {} for i = 1, 6000 do t[i] = string.rep('x', 100000) .. i end",
+                   "local s = 'x' for i = 1, 29 do s = s .. s end"):
+        reply = server.ask("EVAL", script, 0)
+        assert resp.is_error(reply) and "not enough memory" in reply, reply
+        # The heap keeps the addresses of freed memory, and `prlimit` counts them.
+        count = 40 if "prlimit" in server.wrapper else 4000
+        assert len(server.ask("LRANGE", "list", 0, count - 1)) == count
