@@ -335,7 +335,7 @@ constexpr Step kWrapping[] = {
     {"xreadgroup group h a count 1 noack streams s >", "[[\"s\", [[\"1-0\", [\"f\", \"v\"]]]]]"},
     {"xinfo groups s",
      "[[\"name\", \"g\", \"consumers\", :1, \"pending\", :1, \"last-delivered-id\", \"1-0\", "
-     "\"entries-read\", :1, \"lag\", :9223372036854775807], [\"name\", \"h\", \"consumers\", :1, "
+     "\"entries-read\", :1, \"lag\", :2], [\"name\", \"h\", \"consumers\", :1, "
      "\"pending\", :0, \"last-delivered-id\", \"1-0\", \"entries-read\", :9223372036854775806, "
      "\"lag\", :2]]"},
 };

@@ -164,15 +164,15 @@ constexpr Step kClaims[] = {
     {"xclaim x g carol -5 1 lastid 9", "[[\"1-0\", [\"a\", \"1\"]]]"},
     {"xinfo groups x",
      "[[\"name\", \"g\", \"consumers\", :3, \"pending\", :4, \"last-delivered-id\", \"9-0\", "
-     "\"entries-read\", :3, \"lag\", :1]]",
+     "\"entries-read\", :3, \"lag\", :0]]",
      "[{\"name\": \"g\", \"consumers\": :3, \"pending\": :4, \"last-delivered-id\": \"9-0\", "
-     "\"entries-read\": :3, \"lag\": :1}]"},
+     "\"entries-read\": :3, \"lag\": :0}]"},
     {"xclaim x g carol 0 1 lastid 4", "[[\"1-0\", [\"a\", \"1\"]]]"},
     {"xinfo groups x",
      "[[\"name\", \"g\", \"consumers\", :3, \"pending\", :4, \"last-delivered-id\", \"9-0\", "
-     "\"entries-read\", :3, \"lag\", :1]]",
+     "\"entries-read\", :3, \"lag\", :0]]",
      "[{\"name\": \"g\", \"consumers\": :3, \"pending\": :4, \"last-delivered-id\": \"9-0\", "
-     "\"entries-read\": :3, \"lag\": :1}]"},
+     "\"entries-read\": :3, \"lag\": :0}]"},
     {"xclaim x g carol 0 1 lastid a",
      "-ERR Invalid stream ID specified as stream command argument"},
     {"xclaim x g carol 0 1 idle a", "-ERR Invalid IDLE option argument for XCLAIM"},
@@ -367,9 +367,9 @@ constexpr Step kLag[] = {
     {"xinfo groups x",
      "[[\"name\", \"g1\", \"consumers\", :1, \"pending\", :1, \"last-delivered-id\", \"3-0\", "
      "\"entries-read\", nil, \"lag\", :0], [\"name\", \"g2\", \"consumers\", :1, \"pending\", :1, "
-     "\"last-delivered-id\", \"1-0\", \"entries-read\", :1, \"lag\", :5], [\"name\", \"g3\", "
+     "\"last-delivered-id\", \"1-0\", \"entries-read\", :1, \"lag\", :0], [\"name\", \"g3\", "
      "\"consumers\", :1, \"pending\", :1, \"last-delivered-id\", \"5-0\", \"entries-read\", :5, "
-     "\"lag\", :1], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
+     "\"lag\", :0], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
      "\"1-0\", \"entries-read\", nil, \"lag\", :0], [\"name\", \"g5\", \"consumers\", :0, "
      "\"pending\", :0, \"last-delivered-id\", \"5-0\", \"entries-read\", nil, \"lag\", :0], "
      "[\"name\", \"g6\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", \"9-0\", "
@@ -378,9 +378,9 @@ constexpr Step kLag[] = {
     {"xinfo groups x",
      "[[\"name\", \"g1\", \"consumers\", :1, \"pending\", :1, \"last-delivered-id\", \"3-0\", "
      "\"entries-read\", nil, \"lag\", :0], [\"name\", \"g2\", \"consumers\", :1, \"pending\", :1, "
-     "\"last-delivered-id\", \"1-0\", \"entries-read\", :1, \"lag\", :5], [\"name\", \"g3\", "
+     "\"last-delivered-id\", \"1-0\", \"entries-read\", :1, \"lag\", :0], [\"name\", \"g3\", "
      "\"consumers\", :1, \"pending\", :1, \"last-delivered-id\", \"5-0\", \"entries-read\", :5, "
-     "\"lag\", :1], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
+     "\"lag\", :0], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
      "\"1-0\", \"entries-read\", nil, \"lag\", :0], [\"name\", \"g5\", \"consumers\", :0, "
      "\"pending\", :0, \"last-delivered-id\", \"5-0\", \"entries-read\", nil, \"lag\", :0], "
      "[\"name\", \"g6\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", \"9-0\", "
@@ -392,7 +392,7 @@ constexpr Step kLag[] = {
      "\"entries-read\", :7, \"lag\", :0], [\"name\", \"g2\", \"consumers\", :1, \"pending\", :1, "
      "\"last-delivered-id\", \"1-0\", \"entries-read\", :1, \"lag\", nil], [\"name\", \"g3\", "
      "\"consumers\", :1, \"pending\", :1, \"last-delivered-id\", \"5-0\", \"entries-read\", :5, "
-     "\"lag\", :2], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
+     "\"lag\", :1], [\"name\", \"g4\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", "
      "\"1-0\", \"entries-read\", nil, \"lag\", nil], [\"name\", \"g5\", \"consumers\", :0, "
      "\"pending\", :0, \"last-delivered-id\", \"5-0\", \"entries-read\", nil, \"lag\", :1], "
      "[\"name\", \"g6\", \"consumers\", :0, \"pending\", :0, \"last-delivered-id\", \"9-0\", "
@@ -421,6 +421,36 @@ StreamValue& stream_at(TestServer& s, Bytes key) {
 TEST_CASE("streams: XGROUP, XACK, XPENDING, XINFO") {
   TestServer s;
   replay(s, kGroups);
+}
+
+TEST_CASE("streams: the lag of a group is at most what it can still read") {
+  TestServer s;
+  const auto lag = [&] {
+    const std::string reply = s.run("xinfo groups q");
+    return reply.substr(reply.find("\"lag\""));
+  };
+  const auto add = [&](int count, const std::string& options) {
+    for (int i = 0; i < count; i++) s.run("xadd q " + options + " * f v");
+  };
+  s.run("xgroup create q g 0 mkstream");
+  add(1, "");
+  s.run("xreadgroup group g c streams q >");
+  SUBCASE("all entries are trimmed") {
+    add(2, "");
+    s.run("xtrim q maxlen 0");
+    CHECK_EQ(lag(), "\"lag\", :0]]");
+  }
+  SUBCASE("the stream is capped") {
+    add(20, "maxlen 3");
+    CHECK_EQ(lag(), "\"lag\", :3]]");
+    s.run("xreadgroup group g c count 1 streams q >");
+    CHECK_EQ(lag(), "\"lag\", :2]]");
+  }
+  SUBCASE("ENTRIESREAD is too low") {
+    add(2, "");
+    CHECK_EQ(s.run("xgroup setid q g $ entriesread 0"), "+OK");
+    CHECK_EQ(lag(), "\"lag\", :0]]");
+  }
 }
 
 TEST_CASE("streams: XCLAIM and XAUTOCLAIM") {

@@ -391,9 +391,10 @@ std::optional<int64_t> StreamValue::lag(const ConsumerGroup& group) const {
     return static_cast<int64_t>(entries_added_ - static_cast<uint64_t>(read));
   };
   if (group.entries_read != ConsumerGroup::kUnknown && !has_deleted_from(group.last_id)) {
-    // A group before the first entry has all entries to read, whatever ENTRIESREAD has claimed.
-    const auto least = static_cast<int64_t>(group.last_id < first_id_ ? length_ : 0);
-    return std::max(behind(group.entries_read), least);
+    // entries_read does not count trimmed entries, and ENTRIESREAD may have claimed anything.
+    if (length_ == 0 || group.last_id >= last_id_) return 0;
+    const auto length = static_cast<int64_t>(length_);
+    return group.last_id < first_id_ ? length : std::min(behind(group.entries_read), length - 1);
   }
   const int64_t read = entries_up_to(group.last_id);
   if (read == ConsumerGroup::kUnknown) return std::nullopt;
