@@ -86,7 +86,7 @@ std::optional<bool> on_or_off(Context& cx, Bytes arg) {
   return std::nullopt;
 }
 
-// As on Valkey, the flag outlasts RESET and the end of import-mode.
+// As on Valkey, the flag outlasts the end of import-mode.
 void cmd_client_import_source(Context& cx, Args args) {
   if (!cx.server.options.current().import_mode && !equal_ignore_case(args[2], "off"))
     return cx.reply.error(err::kNoImportMode);

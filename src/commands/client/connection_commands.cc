@@ -151,7 +151,8 @@ bool hello_arg_secret(Args args, size_t arg_index) {
   return !is_known || is(arg_index - 1, "auth") || is(arg_index - 2, "auth");
 }
 
-// Everything that the client has set, back to how it connected.
+// Ends every mode of the connection. CLIENT SETINFO and CLIENT CAPA stay, as on Valkey, because
+// they describe the client's library.
 void cmd_reset(Context& cx, Args) {
   Session& session = *cx.session;
   stop_monitoring(cx.server, session);
@@ -162,6 +163,7 @@ void cmd_reset(Context& cx, Args) {
   set_protocol(cx, 2);
   cx.server.users.begin_as_default(session, cx.server.users.default_is_open());
   session.set_no_touch(false);
+  session.set_imports(false);
   session.set_reads_replica(false);
   if (session.replies() != Session::ReplyMode::kSkip) session.set_replies(Session::ReplyMode::kOn);
   session.info().no_evict.store(false, std::memory_order_relaxed);
