@@ -70,7 +70,6 @@ enum CommandFlag : uint64_t {
   kLoading = 1u << 7,
   kStale = 1u << 8,
   kSkipMonitor = 1u << 9,
-  kSkipSlowlog = 1u << 10,
   kFast = 1u << 11,
   kNoAuth = 1u << 12,        // allowed before AUTH
   kMayReplicate = 1u << 13,  // CLIENT PAUSE WRITE stops it too; COMMAND INFO does not show it

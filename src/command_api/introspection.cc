@@ -10,27 +10,16 @@ struct FlagName {
   std::string_view name;
 };
 constexpr FlagName kFlagNames[] = {
-    {kWrite, "write"},
-    {kReadonly, "readonly"},
-    {kDenyOom, "denyoom"},
-    {kAdmin, "admin"},
-    {kPubsub, "pubsub"},
-    {kNoscript, "noscript"},
-    {kBlocking, "blocking"},
-    {kLoading, "loading"},
-    {kStale, "stale"},
-    {kSkipMonitor, "skip_monitor"},
-    {kSkipSlowlog, "skip_slowlog"},
-    {kAsking, "asking"},
-    {kFast, "fast"},
-    {kNoAuth, "no_auth"},
-    {kNoMandatoryKeys, "no_mandatory_keys"},
-    {kProtected, "protected"},
-    {kNoAsyncLoading, "no_async_loading"},
-    {kNoMulti, "no_multi"},
-    {kMovableKeys, "movablekeys"},
-    {kAllowBusy, "allow_busy"},
-    {kTouchesArbitraryKeys, "touches_arbitrary_keys"},
+    {kWrite, "write"},          {kReadonly, "readonly"},
+    {kDenyOom, "denyoom"},      {kAdmin, "admin"},
+    {kPubsub, "pubsub"},        {kNoscript, "noscript"},
+    {kBlocking, "blocking"},    {kLoading, "loading"},
+    {kStale, "stale"},          {kSkipMonitor, "skip_monitor"},
+    {kAsking, "asking"},        {kFast, "fast"},
+    {kNoAuth, "no_auth"},       {kNoMandatoryKeys, "no_mandatory_keys"},
+    {kProtected, "protected"},  {kNoAsyncLoading, "no_async_loading"},
+    {kNoMulti, "no_multi"},     {kMovableKeys, "movablekeys"},
+    {kAllowBusy, "allow_busy"}, {kTouchesArbitraryKeys, "touches_arbitrary_keys"},
 };
 
 constexpr std::string_view kCategories[] = {

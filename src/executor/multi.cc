@@ -175,7 +175,9 @@ void run_admitted(Context& cx, Transaction& transaction, TransactionAdmission& a
   transaction.admission = &admission;
   if (effects != nullptr) effects->begin_transaction();
   HomeLoop* const home = session.info().home;
-  if (home != nullptr && transaction.joins_batch()) {
+  // With replies off, EXEC has no timer of its own, and run_quick_ones() would restart the loop's.
+  if (home != nullptr && transaction.joins_batch() &&
+      session.replies() == Session::ReplyMode::kOn) {
     run_quick_ones(cx, transaction.queued(), home->clock);
   } else {
     run_each(cx, transaction.queued());

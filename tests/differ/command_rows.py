@@ -17,7 +17,6 @@ FLAGS = {
     "denyoom": "kDenyOom",
     "noscript": "kNoscript",
     "skip_monitor": "kSkipMonitor",
-    "skip_slowlog": "kSkipSlowlog",
     "no_auth": "kNoAuth",
     "may_replicate": "kMayReplicate",
     "no_mandatory_keys": "kNoMandatoryKeys",

@@ -42,6 +42,7 @@ def without_notes(specification):
 
 def comparable_info(row, known):
     row = list(row)
+    row[2] = type(row[2])(flag for flag in row[2] if flag != b"skip_slowlog")  # EXEC is logged, as on Valkey 9.2
     row[8] = type(row[8])(without_notes(specification) for specification in row[8])
     row[9] = sorted(sub[0] for sub in row[9] if sub[0] in known)
     return row

@@ -222,9 +222,9 @@ TEST_CASE("commandlog: large requests and replies, alone and inside of MULTI") {
   client.run({"GET", "large"});
   client.run({"EXEC"});
   CHECK(kept("large-request") == 1);
-  CHECK(kept("large-reply") == 2);
+  CHECK(kept("large-reply") == 3);  // EXEC is the latest
   // "$1024\r\n", the value, "\r\n"
-  CHECK(client.run({"COMMANDLOG", "GET", "1", "large-reply"})
+  CHECK(client.run({"COMMANDLOG", "GET", "2", "large-reply"})
             .line()
             .find(" 1033, [GET, large, ], ") != std::string::npos);
   client.run({"COMMANDLOG", "RESET", "large-reply"});

@@ -162,8 +162,7 @@ void CommandClock::end_run(const Request& last, CallStats call) {
   if (options.latency_monitor_threshold > 0 && took_ms >= options.latency_monitor_threshold)
     server_.latency.add(spec.flags & kFast ? "fast-command" : "command",
                         timestamp_at(monotonic_clock_ms()), took_ms);
-  if (options.slowlog_log_slower_than >= 0 && took_us >= options.slowlog_log_slower_than &&
-      !(spec.flags & kSkipSlowlog)) {
+  if (options.slowlog_log_slower_than >= 0 && took_us >= options.slowlog_log_slower_than) {
     server_.command_logs.slow.add(logged(request, took_us),
                                   static_cast<size_t>(options.slowlog_max_len));
   }
@@ -207,7 +206,6 @@ void CommandClock::weigh(const Request& request, Outcome outcome, size_t reply_b
 }
 
 [[gnu::noinline]] void CommandClock::log_if_large(const Request& request, size_t reply_bytes) {
-  if (request.spec->flags & kSkipSlowlog) return;
   const Options& options = server_.options.current();
   const auto look = [&](CommandLog& log, size_t bytes, int64_t least, int64_t most) {
     const auto amount = static_cast<int64_t>(bytes);

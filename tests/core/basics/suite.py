@@ -3,10 +3,10 @@ from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
 from . import (clients, clock, data, gathering, invalidation_order, near_caches, resets, resting, script_memory,
-               time_windows, totals, tracking)
+               slow_transactions, time_windows, totals, tracking)
 
 SCENARIOS = tests_in(data, clients, clock, resting, totals, tracking, near_caches, invalidation_order, script_memory,
-                     gathering, time_windows, resets)
+                     gathering, time_windows, resets, slow_transactions)
 SUITE = Suite(__doc__, SCENARIOS, jobs=2)
 
 
