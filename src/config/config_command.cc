@@ -35,11 +35,6 @@ Bytes name_in_table(const Option& option, Bytes written) {
   return equal_ignore_case(option.name, written) ? option.name : option.alias;
 }
 
-std::string shown_text(const Options& options, const Option& option) {
-  const std::string text = option_text(options, option);
-  return option.check == check_notifications ? shown_notifications(text) : text;
-}
-
 struct Change {
   const Option* option;
   Bytes name, value;
@@ -64,14 +59,14 @@ Error config_set_failed(Bytes name, Bytes why) {
 std::vector<std::pair<std::string, std::string>> config_get(const Options& options, Bytes pattern) {
   std::vector<std::pair<std::string, std::string>> found;
   if (const Option* const named = find_option(pattern)) {
-    found.emplace_back(name_in_table(*named, pattern), shown_text(options, *named));
+    found.emplace_back(name_in_table(*named, pattern), option_text(options, *named));
     return found;
   }
   for (const Option& option : option_table()) {
     if (option.hidden) continue;
     for (const Bytes name : {option.name, option.alias}) {
       if (!name.empty() && glob_match(pattern, name, true))
-        found.emplace_back(name, shown_text(options, option));
+        found.emplace_back(name, option_text(options, option));
     }
   }
   return found;

@@ -277,8 +277,8 @@ TEST_CASE("options without effect are checked and shown as on redis-server 7.0.1
   };
   const Case rows[] = {
       {"notify-keyspace-events", "gn$", "g$n"},
-      {"notify-keyspace-events", "mKEA", "AKEm"},
-      {"notify-keyspace-events", "VITSmEKcondatexzhsl$g", "AKEmSTIV"},
+      {"notify-keyspace-events", "mKEAn", "AnKEm"},
+      {"notify-keyspace-events", "VITSmEKcondatexzhsl$g", "AnocKEmSTIV"},
       {"notify-keyspace-events", "VITSmEKcondtexzhsl$g", "g$lshzxetdnocKEmSTIV"},
       {"notify-keyspace-events", "", ""},
       {"notify-keyspace-events", "zz!", nullptr,

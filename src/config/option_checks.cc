@@ -138,12 +138,6 @@ std::string check_notifications(std::string& text) {
   return {};
 }
 
-std::string shown_notifications(std::string text) {
-  if (text.starts_with('A'))
-    std::erase_if(text, [](char c) { return c == 'n' || c == 'o' || c == 'c'; });
-  return text;
-}
-
 std::string check_save(std::string& text) {
   const std::vector<std::string> words = split_words(text);
   if (words.size() % 2 != 0) return "Invalid save parameters";

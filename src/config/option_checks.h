@@ -40,8 +40,6 @@ std::string check_percentiles(std::string& text);
 // The classes of notify-keyspace-events that A stands for.
 constexpr Bytes kEventClassesOfAll = "g$lshzxetda";
 std::string check_notifications(std::string& text);
-// What CONFIG GET shows of a checked value. As on Redis, A hides n, o and c, though it lacks them.
-std::string shown_notifications(std::string text);
 std::string check_save(std::string& text);
 std::string check_hz(std::string& text);
 std::string check_dbfilename(std::string& text);  // no directory in it

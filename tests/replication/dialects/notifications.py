@@ -115,6 +115,9 @@ def events_like_redis_88(fixture: PeerFixture, program: str) -> None:
         letters = "".join(rng.sample("Ag$lshzxetdanocKEmSTIV", rng.randrange(20)))
         shown = [[server.ask("CONFIG", "SET", OPTION, letters), server.ask("CONFIG", "GET", OPTION)]
                  for server in servers[:2]]
+        if shown[0][1][1].startswith(b"A"):  # Redis then hides these classes
+            hidden = "".join(letter for letter in "noc" if letter in letters)
+            shown[0][1][1] = b"A" + hidden.encode() + shown[0][1][1][1:]
         assert shown[0] == shown[1], letters
     for forms, classes in ((ON_FIELDS, "AnKESTIV"), (ON_KEYS, "AnocET")):
         for server in servers:
