@@ -24,8 +24,10 @@ collection that they are from (rules.py).
 """
 
 import argparse
+import itertools
 import os
 import random
+import re
 import signal
 import sys
 import time
@@ -99,6 +101,9 @@ def is_nonsense_there(words):
     name = words[0].upper()
     if name == b"RESTORE":  # the deadline overflows
         return words[2:3] == [b"9223372036854775807"]
+    if name in (b"ZINTER", b"ZINTERSTORE"):  # 0 * inf is NaN in all inputs but one
+        weights = itertools.dropwhile(lambda word: word.upper() != b"WEIGHTS", words)
+        return any(re.fullmatch(rb"[-+]?([0.]+|inf(inity)?)", word.lower()) for word in weights)
     by = [words[at + 1] for at, word in enumerate(words[:-1]) if word.upper() == b"BY"]
     return name in (b"SORT", b"SORT_RO") and any(b"\0" in pattern for pattern in by)  # ends at the NUL
 

@@ -26,9 +26,12 @@ struct Operand {
   Zset zset;
   std::optional<SetView> set;
   double weight = 1;
+  bool replays_redis;  // the command comes from a Redis master or its AOF
 
   Operand(Context& cx, Bytes name, Found found)
-      : key(name), zset(cx.keys.at(key), cx.keys.db(), key, {}) {
+      : key(name),
+        zset(cx.keys.at(key), cx.keys.db(), key, {}),
+        replays_redis(cx.client.replays && !cx.client.speaks_valkey) {
     open(cx, found);
   }
   void open(Context& cx, Found found) {
@@ -198,6 +201,13 @@ void unite(const std::vector<Operand>& inputs, Aggregate aggregate, CommandMemor
   }
 }
 
+// Returns the term of an input of an intersection other than the smallest. Redis leaves 0 * inf as
+// NaN there, and a replica must store what its master has stored.
+double later_term(double score, const Operand& input, Aggregate aggregate) {
+  if (input.replays_redis && aggregate != Aggregate::kCount) return score * input.weight;
+  return weighed(score, input.weight, aggregate);
+}
+
 // Calls found(member, score) for what is in all inputs, until it returns false.
 template <typename Found>
 void intersect(const std::vector<Operand>& inputs, Aggregate aggregate, Found found) {
@@ -207,8 +217,7 @@ void intersect(const std::vector<Operand>& inputs, Aggregate aggregate, Found fo
     for (const Operand& input : others) {
       const auto other = input.score(member);
       if (!other) return true;
-      const double value = aggregate == Aggregate::kCount ? input.weight : *other * input.weight;
-      score = aggregated(score, value, aggregate);
+      score = aggregated(score, later_term(*other, input, aggregate), aggregate);
     }
     return found(member, score);
   });

@@ -142,6 +142,22 @@ constexpr Step kSets[] = {
 
 }  // namespace
 
+TEST_CASE("ZINTER counts 0 * inf as 0 in every input, except in a command of a Redis master") {
+  TestServer s;
+  s.run("zadd a 5 m");
+  s.run("zadd b inf m");
+  s.run("zadd c 0 m");
+  CHECK_EQ(s.run("zinter 2 a b weights 1 0 withscores"), R"(["m", "5"])");
+  CHECK_EQ(s.run("zinter 2 b a weights 0 1 withscores"), R"(["m", "5"])");
+  CHECK_EQ(s.run("zinter 2 a c weights 1 inf aggregate min withscores"), R"(["m", "0"])");
+  s.client.replays = true;
+  for (const bool is_of_valkey : {true, false}) {
+    s.client.speaks_valkey = is_of_valkey;
+    CHECK_EQ(s.run("zinterstore d 2 a b weights 1 0"), ":1");
+    CHECK_EQ(s.run("zscore d m"), is_of_valkey ? R"("5")" : R"("0")");
+  }
+}
+
 TEST_CASE("unions, intersections and differences, as Redis") { replay_on_both_forms(kAlgebra); }
 
 TEST_CASE("sets are inputs of unions and the like, as Redis") {
