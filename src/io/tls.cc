@@ -2,6 +2,8 @@
 // read or write has to clear it first.
 #include "io/tls.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -87,6 +89,35 @@ Status use_authorities(SSL_CTX* context, const TlsSettings& settings) {
       return wrong_tls_option("tls-ca-cert-dir", directory, take_tls_reason());
   }
   return Ok{};
+}
+
+// Whether a certificate in this PEM file is valid now.
+bool has_valid_certificate(const std::string& path) {
+  const std::unique_ptr<BIO, int (*)(BIO*)> file(BIO_new_file(path.c_str(), "r"), BIO_free);
+  bool is_valid = false;
+  while (file != nullptr && !is_valid) {
+    X509* const certificate = PEM_read_bio_X509_AUX(file.get(), nullptr, nullptr, nullptr);
+    if (certificate == nullptr) break;
+    is_valid = X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+               X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+    X509_free(certificate);
+  }
+  ERR_clear_error();
+  return is_valid;
+}
+
+// OpenSSL opens only the names that `openssl rehash` makes, such as 5ed36f99.0. So it needs no
+// permission to list the directory, and one that cannot be listed may be in order.
+bool may_have_hashed_certificate(const std::string& path) {
+  DIR* const directory = opendir(path.c_str());
+  if (directory == nullptr) return true;
+  bool found = false;
+  while (const dirent* const entry = found ? nullptr : readdir(directory)) {
+    found = fnmatch("????????.[0-9]*", entry->d_name, 0) == 0 &&
+            has_valid_certificate(path + "/" + entry->d_name);
+  }
+  closedir(directory);
+  return found;
 }
 
 // What both ends of a connection have in common.
@@ -287,6 +318,37 @@ bool TlsContext::has_expired() const {
       X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(server_.get())));
   ERR_clear_error();
   return order < 0;
+}
+
+std::string TlsContext::authority_obstacle(const TlsSettings& settings) {
+  std::string obstacle;
+  if (!settings.ca_file.empty()) {
+    if (has_valid_certificate(settings.ca_file)) return {};
+    obstacle = "tls-ca-cert-file " + settings.ca_file + " has no certificate that is valid now";
+  }
+  if (settings.ca_directory.empty()) return obstacle;
+  if (may_have_hashed_certificate(settings.ca_directory)) return {};
+  return obstacle + (obstacle.empty() ? "" : ", and ") + "tls-ca-cert-dir " +
+         settings.ca_directory + " has no valid certificate that `openssl rehash` has linked";
+}
+
+// A client in memory offers all that the settings allow, and the server has to answer it.
+std::string TlsContext::cipher_obstacle() const {
+  using Connection = std::unique_ptr<SSL, void (*)(SSL*)>;
+  const Connection server(SSL_new(server_.get()), SSL_free);
+  const Connection client(SSL_new(client_.get()), SSL_free);
+  BIO *server_end = nullptr, *client_end = nullptr;
+  bool is_refused = false;
+  if (server && client && BIO_new_bio_pair(&server_end, 0, &client_end, 0) == 1) {
+    SSL_set_bio(server.get(), server_end, server_end);
+    SSL_set_bio(client.get(), client_end, client_end);
+    is_refused = SSL_get_error(client.get(), SSL_connect(client.get())) == SSL_ERROR_SSL ||
+                 SSL_get_error(server.get(), SSL_accept(server.get())) == SSL_ERROR_SSL;
+  }
+  ERR_clear_error();
+  return is_refused
+             ? "tls-protocols, tls-ciphers and tls-ciphersuites leave no cipher that fits the key"
+             : "";
 }
 
 // ---- sessions

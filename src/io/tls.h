@@ -48,6 +48,9 @@ class TlsContext {
 
   std::string expiry() const;  // When the server's certificate expires: "2031-05-17 09:30:00 UTC"
   bool has_expired() const;
+  // Each returns why no peer can get in, or an empty text.
+  std::string cipher_obstacle() const;
+  static std::string authority_obstacle(const TlsSettings& settings);  // for peers' certificates
 
  private:
   friend class TlsSession;

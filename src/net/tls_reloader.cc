@@ -72,6 +72,14 @@ Status TlsReloader::load(State& state) {
                                            printable(state.settings.server.cert_file).c_str(),
                                            has_expired ? "has expired" : "expires",
                                            context->expiry().c_str());
+  if (const std::string obstacle = context->cipher_obstacle(); !obstacle.empty())
+    log::warning("tls", "every handshake will fail: %s", obstacle.c_str());
+  if (state.settings.requests_client_cert || state.for_replication || state.for_cluster) {
+    if (const std::string obstacle = TlsContext::authority_obstacle(state.settings);
+        !obstacle.empty())
+      log::warning("tls", "the certificate of every peer will be refused: %s",
+                   printable(obstacle).c_str());
+  }
   return Ok{};
 }
 

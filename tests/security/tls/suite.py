@@ -13,7 +13,7 @@ from tests.harness.fixtures.tls import TlsFixture
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import connections, identities, links, renewals
+from . import connections, identities, links, obstacles, renewals
 
 # Those that wait longest come first.
 SCENARIOS = named([
@@ -21,7 +21,7 @@ SCENARIOS = named([
     identities.expired_sessions, identities.server_names, identities.certificate_users,
     links.closed_bus, connections.client_certificates, connections.rush, connections.cut_records,
     connections.large_replies, connections.tickets, renewals.wrong_starts, renewals.config_set,
-    renewals.new_authority, links.search])
+    renewals.new_authority, obstacles.closed_setups, links.search])
 WITH_PEERS = ("cluster", "replicas")
 SUITE = Suite(__doc__, SCENARIOS, jobs=4, options="--peers redis", seconds=10, sanitizers=SANITIZERS)
 
