@@ -43,23 +43,45 @@ Result<Library> make_library(Bytes code) {
   return library;
 }
 
-Status FunctionStore::check(const Libraries& libraries, const Library& library, bool replaces) {
+Status FunctionStore::Contents::check(const Library& library, bool replaces) const {
   if (!replaces && libraries.contains(library.name))
     return Error{"ERR Library " + library.name + " already exists"};
-  for (const auto& [name, other] : libraries) {
-    if (name == library.name) continue;
-    for (const LuaFunction& theirs : other->functions) {
-      for (const LuaFunction& function : library.functions) {
-        if (equal_ignore_case(theirs.name, function.name))
-          return Error{"ERR Function " + function.name + " already exists"};
-      }
-    }
+  for (const LuaFunction& function : library.functions) {
+    const auto other = functions.find(to_lower(function.name));
+    if (other != functions.end() && other->second.library->name != library.name)
+      return Error{"ERR Function " + function.name + " already exists"};
   }
   return Ok{};
 }
 
+std::shared_ptr<const Library> FunctionStore::Contents::exchange(
+    const std::string& name, std::shared_ptr<const Library> library) {
+  std::shared_ptr<const Library> old;
+  if (const auto node = libraries.extract(name)) {
+    old = node.mapped();
+    for (const LuaFunction& function : old->functions) functions.erase(to_lower(function.name));
+  }
+  if (library == nullptr) return old;
+  for (const LuaFunction& function : library->functions)
+    functions[to_lower(function.name)] = {library, &function};
+  libraries[name] = std::move(library);
+  return old;
+}
+
+void FunctionStore::note_change(std::string name) {
+  changed_.push_back(std::move(name));
+  if (changed_.size() > kChangesKept) changed_.pop_front();
+  generation_.fetch_add(1, std::memory_order_release);
+}
+
+void FunctionStore::replace_all(Contents contents) {
+  contents_ = std::move(contents);
+  changed_.clear();
+  generation_.fetch_add(1, std::memory_order_release);
+}
+
 Status FunctionStore::add(Library library, bool replaces) {
-  if (!replaces && all().contains(library.name))
+  if (const MutexLock guard(mutex_); !replaces && contents_.libraries.contains(library.name))
     return Error{"ERR Library '" + library.name + "' already exists"};
   std::vector<Library> one;
   one.push_back(std::move(library));
@@ -68,45 +90,63 @@ Status FunctionStore::add(Library library, bool replaces) {
 
 Status FunctionStore::add_all(std::vector<Library> libraries, bool replaces, bool flushes) {
   const MutexLock guard(mutex_);
-  Libraries changed = flushes ? Libraries() : libraries_;
+  Contents fresh;
+  Contents& to = flushes ? fresh : contents_;
+  Libraries before;  // what each changed name stood for
+  Status added = Ok{};
   for (Library& library : libraries) {
-    RETURN_IF_ERROR(check(changed, library, replaces));
+    added = to.check(library, replaces);
+    if (!added.ok()) break;
     const std::string name = library.name;
-    changed[name] = std::make_shared<const Library>(std::move(library));
+    before.emplace(name, to.exchange(name, std::make_shared<const Library>(std::move(library))));
   }
-  libraries_ = std::move(changed);
-  generation_.fetch_add(1, std::memory_order_release);
-  return Ok{};
+  if (!added.ok()) {
+    // All go before any returns, since a function may have moved from one to another.
+    for (const auto& [name, old] : before) to.exchange(name, nullptr);
+    for (const auto& [name, old] : before) to.exchange(name, old);
+  } else if (flushes) {
+    replace_all(std::move(fresh));
+  } else {
+    for (const auto& [name, old] : before) note_change(name);
+  }
+  return added;
 }
 
 bool FunctionStore::remove(Bytes name) {
   const MutexLock guard(mutex_);
-  const auto found = libraries_.find(name);
-  if (found == libraries_.end()) return false;
-  libraries_.erase(found);
-  generation_.fetch_add(1, std::memory_order_release);
+  if (contents_.exchange(std::string(name), nullptr) == nullptr) return false;
+  note_change(std::string(name));
   return true;
 }
 
 void FunctionStore::flush() {
   const MutexLock guard(mutex_);
-  libraries_.clear();
-  generation_.fetch_add(1, std::memory_order_release);
+  replace_all({});
 }
 
 FunctionStore::Libraries FunctionStore::all() {
   const MutexLock guard(mutex_);
-  return libraries_;
+  return contents_.libraries;
 }
 
 std::shared_ptr<const LuaFunction> FunctionStore::find(Bytes name) {
   const MutexLock guard(mutex_);
-  for (const auto& [library_name, library] : libraries_) {
-    for (const LuaFunction& function : library->functions) {
-      if (equal_ignore_case(function.name, name)) return {library, &function};
-    }
+  const auto found = contents_.functions.find(to_lower(name));
+  if (found == contents_.functions.end()) return nullptr;
+  return {found->second.library, found->second.function};
+}
+
+std::optional<FunctionStore::Libraries> FunctionStore::changed_since(uint64_t* seen) {
+  const MutexLock guard(mutex_);
+  const uint64_t now = generation_.load(std::memory_order_relaxed);
+  const uint64_t count = now - std::exchange(*seen, now);
+  if (count > changed_.size()) return std::nullopt;
+  Libraries changed;
+  for (auto name = changed_.end() - static_cast<ptrdiff_t>(count); name != changed_.end(); ++name) {
+    const auto found = contents_.libraries.find(*name);
+    changed[*name] = found != contents_.libraries.end() ? found->second : nullptr;
   }
-  return nullptr;
+  return changed;
 }
 
 }  // namespace cobnut

@@ -1,11 +1,13 @@
-// The libraries of functions that FUNCTION LOAD has brought. Any thread. Interpreters load them
-// when the generation has changed.
+// The libraries of functions that FUNCTION LOAD has brought. Any thread. Interpreters follow the
+// changes, so a change costs the same however many libraries there are.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,13 +52,35 @@ class FunctionStore {
   Libraries all();
   // The function of this name, any case; nullptr: none. The library lives as long as the pointer.
   std::shared_ptr<const LuaFunction> find(Bytes name);
+  // Grows with each library that comes, goes or is replaced.
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
+  // Returns the libraries that have changed since the generation `*seen`, and advances that. A
+  // removed one is nullptr. Nothing: the changes are forgotten, so the caller has to begin anew.
+  std::optional<Libraries> changed_since(uint64_t* seen);
 
  private:
-  static Status check(const Libraries& libraries, const Library& library, bool replaces);
+  static constexpr size_t kChangesKept = 500;
+
+  struct Registered {
+    std::shared_ptr<const Library> library;
+    const LuaFunction* function;
+  };
+  struct Contents {
+    Status check(const Library& library, bool replaces) const;
+    // Sets the library of this name, and returns the old one. nullptr stands for none.
+    std::shared_ptr<const Library> exchange(const std::string& name,
+                                            std::shared_ptr<const Library> library);
+
+    Libraries libraries;
+    std::map<std::string, Registered> functions;  // by their names in lower case
+  };
+
+  void note_change(std::string name) NEEDS(mutex_);
+  void replace_all(Contents contents) NEEDS(mutex_);
 
   Mutex mutex_;
-  Libraries libraries_ GUARDED_BY(mutex_);
+  Contents contents_ GUARDED_BY(mutex_);
+  std::deque<std::string> changed_ GUARDED_BY(mutex_);  // a name for each of the last generations
   std::atomic<uint64_t> generation_{0};
 };
 

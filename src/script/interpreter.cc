@@ -384,6 +384,12 @@ void Interpreter::forget_scripts() {
     give_up_arg_arrays();
     set_arg_array(keys_, {});
     set_arg_array(argv_, {});
+  }));
+  collect_all_garbage();
+}
+
+void Interpreter::collect_all_garbage() {
+  static_cast<void>(protect([this] {
     // A cycle only halves Lua's string table, its stack and its buffer. So cycles follow while they
     // free more than a sixty-fourth.
     size_t before = 0;

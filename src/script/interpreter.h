@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 
@@ -63,6 +64,8 @@ class Interpreter {
   static constexpr int64_t kNewLibraryMs = 500, kKnownLibraryMs = 30'000;
   // Runs the code of a library, which registers its functions. Fills in which they are.
   Status load_library(Library& library, int64_t longest_ms = kNewLibraryMs);
+  void unload_library(const Library& library);  // its variables become garbage
+  void collect_all_garbage();
   // REQUIRES: its library is loaded.
   void run_function(const LuaFunction& function, std::span<const Bytes> keys,
                     std::span<const Bytes> arguments, ScriptHost& host, Reply& reply);
@@ -164,6 +167,7 @@ class Interpreter {
 
   Library* loading_ = nullptr;  // set while a library registers its functions
   LuaFunction registering_;
+  std::set<std::string> registered_;  // the names of its functions, in lower case
   int64_t loading_until_ms_ = 0;
 };
 

@@ -57,18 +57,16 @@ const char* read_named(lua_State* lua, LuaFunction* function) {
   return nullptr;
 }
 
-const char* why_not(const Library& library, const LuaFunction& function) {
+// Adds the function's name to the library's `names`. Returns what is wrong with it instead.
+const char* add_function_name(std::set<std::string>& names, const LuaFunction& function) {
   const bool valid = !function.name.empty() && std::ranges::all_of(function.name, [](char c) {
     return isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
   });
   if (!valid)
     return "ERR Function names can only contain letters, numbers, or underscores(_) and must be at "
            "least one character long";
-  for (const LuaFunction& other : library.functions) {
-    if (equal_ignore_case(other.name, function.name))
-      return "ERR Function already exists in the library";
-  }
-  return nullptr;
+  const bool is_new = names.insert(to_lower(function.name)).second;
+  return is_new ? nullptr : "ERR Function already exists in the library";
 }
 
 }  // namespace
@@ -100,6 +98,7 @@ Status Interpreter::load_library(Library& library, int64_t longest_ms) {
   });
   lua_sethook(lua_, nullptr, 0, 0);
   loading_ = nullptr;
+  registered_.clear();
   memory_max_ = SIZE_MAX;
   static_cast<void>(protect([this] { set_function_loading(lua_, false); }));
   collect_garbage();
@@ -107,6 +106,16 @@ Status Interpreter::load_library(Library& library, int64_t longest_ms) {
     return library.functions.empty() ? Status(Error{"ERR No functions registered"}) : Status(Ok{});
   if (!compiled) return Error{"ERR Error compiling function: " + loaded.error()};
   return Error{"ERR Error registering functions: " + loaded.error()};
+}
+
+void Interpreter::unload_library(const Library& library) {
+  static_cast<void>(protect([&] {
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, refs_.callbacks);
+    for (const LuaFunction& function : library.functions) {
+      lua_pushnil(lua_);
+      lua_setfield(lua_, -2, function.name.c_str());
+    }
+  }));
 }
 
 // register_function(name, callback), or one table with named fields.
@@ -132,7 +141,7 @@ int Interpreter::register_function(lua_State* lua) {
   } else {
     function.name = text_at(lua, 1);
   }
-  if (wrong == nullptr) wrong = why_not(*self.loading_, function);
+  if (wrong == nullptr) wrong = add_function_name(self.registered_, function);
   if (wrong == nullptr) {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, self.refs_.callbacks);
     lua_pushvalue(lua, -2);

@@ -134,19 +134,6 @@ thread_local ThreadCache<Script> called_scripts;     // by SHA-1, as clients spe
 thread_local ThreadCache<Script> evaluated_scripts;  // by text, which spares EVAL the SHA-1
 thread_local ThreadCache<LuaFunction> called_functions;
 
-// Loads the functions of all libraries. They have loaded before, so they load again. A library
-// without functions never did. Returns false if there is no function.
-bool load_functions(Interpreter& interpreter) {
-  bool has_some = false;
-  for (const auto& [name, library] : function_store().all()) {
-    if (library->functions.empty()) continue;
-    Library copy = *library;
-    static_cast<void>(interpreter.load_library(copy, Interpreter::kKnownLibraryMs));
-    has_some = true;
-  }
-  return has_some;
-}
-
 void log_proof(const KeyProof& proof, const std::string& sha) {
   if (!proof.is_proven()) {
     log::debug("script", "not proven to use only its KEYS: %.*s sha=%s line=%d",
@@ -185,7 +172,8 @@ InterpreterLease::All& InterpreterLease::all() {
   return all;
 }
 
-InterpreterLease::Pooled::Pooled() : has_functions(load_functions(interpreter)) {
+InterpreterLease::Pooled::Pooled() {
+  exchange_libraries(function_store().all());
   const MutexLock guard(all().mutex);
   all().kept.insert(this);
 }
@@ -193,6 +181,31 @@ InterpreterLease::Pooled::Pooled() : has_functions(load_functions(interpreter)) 
 InterpreterLease::Pooled::~Pooled() {
   const MutexLock guard(all().mutex);
   all().kept.erase(this);
+}
+
+// All old libraries go first, since a function may have moved from one to another. The new ones
+// have loaded before, so they load again. A library without functions never did.
+void InterpreterLease::Pooled::exchange_libraries(const FunctionStore::Libraries& changed) {
+  for (const auto& [name, library] : changed) {
+    if (const auto old = libraries.extract(name)) {
+      interpreter.unload_library(*old.mapped());
+      has_unloaded = true;
+    }
+  }
+  for (const auto& [name, library] : changed) {
+    if (library == nullptr || library->functions.empty()) continue;
+    Library copy = *library;
+    static_cast<void>(interpreter.load_library(copy, Interpreter::kKnownLibraryMs));
+    libraries[name] = library;
+  }
+}
+
+bool InterpreterLease::Pooled::follow_libraries() {
+  if (functions == function_store().generation()) return true;
+  const std::optional<FunctionStore::Libraries> changed =
+      function_store().changed_since(&functions);
+  if (changed) exchange_libraries(*changed);
+  return changed.has_value();
 }
 
 // SCRIPT FLUSH leaves the variables of functions as they are.
@@ -205,12 +218,13 @@ bool InterpreterLease::Pooled::forget_removed_scripts() {
     for (const uint64_t id : *removed) interpreter.forget_script(id);
     return true;
   }
-  if (has_functions) interpreter.forget_scripts();
-  return has_functions;
+  if (libraries.empty()) return false;
+  interpreter.forget_scripts();
+  return true;
 }
 
 InterpreterLease::InterpreterLease() {
-  while (!idle_.empty() && idle_.back()->has_old_functions()) idle_.pop_back();
+  while (!idle_.empty() && !idle_.back()->follow_libraries()) idle_.pop_back();
   if (idle_.empty()) {
     pooled_ = std::make_unique<Pooled>();
   } else {
@@ -248,10 +262,8 @@ Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
 Result<Library> open_library(Bytes code, bool is_stored) {
   Result<Library> library = make_library(code);
   if (!library.ok()) return library;
-  InterpreterLease interpreter;
-  const Status loaded = interpreter->load_library(
+  const Status loaded = Interpreter().load_library(
       *library, is_stored ? Interpreter::kKnownLibraryMs : Interpreter::kNewLibraryMs);
-  interpreter.reload_functions();
   if (loaded.ok()) return library;
   if (!is_stored) return Error{loaded.error()};
   constexpr size_t kReasonShown = 512;
@@ -268,7 +280,11 @@ void trim_interpreters() {
   // Scripts that were suspended at the same time had them.
   if (idle.size() > 1) idle.erase(idle.begin());
   for (auto& kept : idle) {
-    if (kept->has_old_functions() || !kept->forget_removed_scripts()) kept.reset();
+    if (!kept->follow_libraries() || !kept->forget_removed_scripts()) {
+      kept.reset();
+    } else if (std::exchange(kept->has_unloaded, false)) {
+      kept->interpreter.collect_all_garbage();
+    }
   }
   std::erase(idle, nullptr);
   called_scripts.follow(script_store().generation());

@@ -86,8 +86,6 @@ class InterpreterLease {
   InterpreterLease(const InterpreterLease&) = delete;
   InterpreterLease& operator=(const InterpreterLease&) = delete;
   Interpreter* operator->() { return &pooled_->interpreter; }
-  // A library was loaded that is not in the store, or not yet.
-  void reload_functions() { pooled_->functions = UINT64_MAX; }
 
  private:
   friend void trim_interpreters();
@@ -96,14 +94,17 @@ class InterpreterLease {
   struct Pooled {
     Pooled();
     ~Pooled();
-    // Returns false if the interpreter should be destroyed instead, which frees all its memory.
+    // These two return false if the interpreter should be destroyed instead, which frees all its
+    // memory.
     bool forget_removed_scripts();
-    bool has_old_functions() const { return functions != function_store().generation(); }
+    bool follow_libraries();
+    void exchange_libraries(const FunctionStore::Libraries& changed);
 
     Interpreter interpreter;
     uint64_t removals = script_store().removals();       // how many it has seen
     uint64_t functions = function_store().generation();  // the generation that it has loaded
-    const bool has_functions;
+    FunctionStore::Libraries libraries;                  // those that it has loaded
+    bool has_unloaded = false;  // the variables of a library await the collector
   };
   struct All;  // the interpreters of all threads
   static All& all();
@@ -111,7 +112,7 @@ class InterpreterLease {
   std::unique_ptr<Pooled> pooled_;
 };
 
-// Loads a library, so that it can be put into the store. A client's must load. One that a file of
+// Runs a library in an interpreter of its own, so that it can be put into the store. A client's must load. One that a file of
 // this server holds may not, since other versions have accepted other code: it keeps its code and
 // gets no functions, and a warning says why.
 Result<Library> open_library(Bytes code, bool is_stored);
