@@ -155,6 +155,7 @@ bool Channels::subscribe(Session& session, ChannelKind kind, Bytes name) {
   if (subscriber == nullptr) subscriber = std::make_shared<Subscriber>(session);
   session.has_subscriber = true;
   if (session.info().is_killed() || !subscriber->names(kind).emplace(name).second) return false;
+  session.info().held.add(subscription_bytes(name));
   if (subscriber->count() == 1) clients_.fetch_add(1, std::memory_order_relaxed);
   show(session, kind, *subscriber);
 
@@ -197,6 +198,7 @@ bool Channels::unsubscribe(Session& session, ChannelKind kind, Bytes name) {
     leave(subscriber, *session.info().loop, kind, *found);
     if (subscriber->count() == 1) clients_.fetch_sub(1, std::memory_order_relaxed);
   }
+  session.info().held.release(subscription_bytes(name));
   subscriber->names(kind).erase(found);
   show(session, kind, *subscriber);
   return true;
@@ -240,6 +242,8 @@ void Channels::forget(Session& session) {
   subscriber->session = nullptr;
   unregister(subscriber, *session.info().loop);
   for (const ChannelKind kind : kEachChannelKind) {
+    for (const std::string& name : subscriber->names(kind))
+      session.info().held.release(subscription_bytes(name));
     subscriber->names(kind).clear();
     show(session, kind, *subscriber);
   }

@@ -15,7 +15,7 @@
 //
 // Subscribers share a long message (shared_text.h), but it counts for the output limits of each.
 // A slow subscriber costs only itself: client-output-buffer-limit closes it.
-// Cost: nothing for a client that never subscribed; a subscription takes about 200 bytes.
+// Cost: nothing for a client that never subscribed; subscription_bytes() has the rest.
 #pragma once
 
 #include <atomic>
@@ -41,6 +41,9 @@ struct ClientInfo;
 
 enum class ChannelKind : uint8_t { kChannel, kPattern, kShardChannel };
 inline constexpr size_t kChannelKinds = 3;
+
+// The subscriber, the registry and the loop's table each have a node with a copy of the name.
+inline size_t subscription_bytes(Bytes name) { return 300 + 3 * name.size(); }
 
 // What one client has subscribed to. Owner: the client's loop.
 struct Subscriber {

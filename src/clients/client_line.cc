@@ -96,7 +96,7 @@ std::string client_line(Clients& clients, const ClientInfo& info, const Session*
          " qbuf=" + number(load.input) +
          " qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=" +
          number(load.output > 0 ? 1 : 0) + " omem=" + number(load.output) +
-         " tot-mem=" + number(kConnectionBytes + load.input + load.output) +
+         " tot-mem=" + number(kConnectionBytes + load.input + load.output + info.held.bytes()) +
          " events=" + (load.output > 0 ? "rw" : "r") +
          " cmd=" + std::string(last == nullptr ? "NULL" : last->name) +
          " user=" + clients.user_name(info) +

@@ -6,6 +6,21 @@
 #include "base/clock.h"
 
 namespace cobnut {
+namespace {
+
+ClientNames& made_names(ClientInfo& info) {
+  if (info.names == nullptr) info.names = std::make_unique<ClientNames>();
+  return *info.names;
+}
+
+// An assignment could keep the memory of the old text.
+void swap_held_text(ClientInfo& info, std::string& text, std::string& other) {
+  info.held.release(text.size());
+  text.swap(other);
+  info.held.add(text.size());
+}
+
+}  // namespace
 
 void Clients::add(std::shared_ptr<ClientInfo> info) {
   MutexLock guard(mutex_);
@@ -52,12 +67,12 @@ bool Clients::move(ClientInfo& info, Mailbox& loop, HomeLoop& home, std::functio
 
 void Clients::set_name(ClientInfo& info, std::string name) {
   MutexLock guard(mutex_);
-  info.name = name.empty() ? nullptr : std::make_unique<std::string>(std::move(name));
+  if (info.names != nullptr || !name.empty()) swap_held_text(info, made_names(info).name, name);
 }
 
 std::string Clients::name(const ClientInfo& info) {
   MutexLock guard(mutex_);
-  return info.name != nullptr ? *info.name : std::string();
+  return info.names != nullptr ? info.names->name : std::string();
 }
 
 std::shared_ptr<ClientInfo> Clients::find(uint64_t id) {
@@ -68,13 +83,12 @@ std::shared_ptr<ClientInfo> Clients::find(uint64_t id) {
 
 void Clients::set_library(ClientInfo& info, std::string ClientLibrary::*field, std::string value) {
   MutexLock guard(mutex_);
-  if (info.library == nullptr) info.library = std::make_unique<ClientLibrary>();
-  *info.library.*field = std::move(value);
+  swap_held_text(info, made_names(info).library.*field, value);
 }
 
 ClientLibrary Clients::library(const ClientInfo& info) {
   MutexLock guard(mutex_);
-  return info.library != nullptr ? *info.library : ClientLibrary();
+  return info.names != nullptr ? info.names->library : ClientLibrary();
 }
 
 void Clients::set_user(ClientInfo& info, std::shared_ptr<const acl::User> user) {

@@ -12,6 +12,7 @@
 
 #include "base/mutex.h"
 #include "clients/blocking.h"
+#include "clients/held_memory.h"
 #include "clients/short_connections.h"
 #include "io/connected_socket.h"
 #include "metrics/counters.h"
@@ -28,6 +29,11 @@ class Session;
 
 struct ClientLibrary {  // that a client is written with
   std::string name, version;
+};
+
+struct ClientNames {
+  std::string name;       // CLIENT SETNAME
+  ClientLibrary library;  // CLIENT SETINFO
 };
 
 struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
@@ -57,9 +63,10 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
 
   Session* session = nullptr;  // for its loop; nullptr: the connection has ended
 
+  HeldMemory held;  // any thread
+
   // under the registry's mutex
-  std::unique_ptr<std::string> name;       // CLIENT SETNAME; nullptr: it has none
-  std::unique_ptr<ClientLibrary> library;  // CLIENT SETINFO; nullptr: it has said nothing
+  std::unique_ptr<ClientNames> names;  // nullptr: it has given none
   // Only the client's loop changes it, so whoever runs its command needs no mutex. nullptr:
   // `default`, before it has been looked up.
   std::shared_ptr<const acl::User> user;
@@ -108,6 +115,11 @@ struct ClientInfo : std::enable_shared_from_this<ClientInfo> {
   std::unique_ptr<std::string> kept_pushes;
 
   Mailbox* present_loop() { return std::atomic_ref(loop).load(); }
+  // Its buffers and what is held for it, which is what maxmemory-clients counts.
+  uint64_t memory_bytes() const {
+    return input_bytes.load(std::memory_order_relaxed) +
+           output_bytes.load(std::memory_order_relaxed) + held.bytes();
+  }
   void kill() { alerts.fetch_or(kKilled); }  // it runs nothing more
   bool is_killed() const { return (alerts.load() & kKilled) != 0; }
   void dismiss() { alerts.fetch_or(kDismissed); }  // the same, but it gets the replies it is owed

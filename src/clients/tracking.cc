@@ -18,6 +18,11 @@ constexpr Bytes kInvalidateChannel = "__redis__:invalidate";  // for RESP2, whic
 // Set while a command posts invalidations before it has ended. It points to the command's client.
 thread_local const ClientInfo* unanswered_client = nullptr;
 
+// The memory of the keys in all tables of the process.
+constinit std::atomic<size_t> tracked_key_bytes{0};
+
+size_t tracked_bytes_of(Bytes key) { return 112 + key.size(); }
+
 // For CLIENT LIST.
 void show_tracking(ClientInfo& info, const TrackingMode* mode) {
   const bool redirects = mode != nullptr && mode->redirect != nullptr;
@@ -309,7 +314,9 @@ void Tracking::start(Session& session, TrackingMode mode) {
                                            : kNotes[static_cast<size_t>(mode.choice)]);
   const MutexLock guard(mutex_);
   if (tracked_.empty()) period_.fetch_add(1);
-  for (const std::string& prefix : mode.prefixes) prefixes_[prefix].insert(id);
+  for (const std::string& prefix : mode.prefixes) {
+    if (prefixes_[prefix].insert(id).second) session.info().held.add(tracking_prefix_bytes(prefix));
+  }
   const auto [at, comes] = tracked_.try_emplace(id);
   Tracked tracked{session.info().shared_from_this(), std::move(mode), nullptr};
   tracked.pending = add_receiver(*receiver_of(tracked));
@@ -332,6 +339,7 @@ void Tracking::stop(Session& session) {
   for (const std::string& prefix : found->second.mode.prefixes) {
     const auto clients = prefixes_.find(prefix);
     clients->second.erase(id);
+    session.info().held.release(tracking_prefix_bytes(prefix));
     if (clients->second.empty()) prefixes_.erase(clients);
   }
   remove_receiver(*receiver_of(found->second));
@@ -383,7 +391,10 @@ void Tracking::drop_if_outdated(Table& table) {
 }
 
 void Tracking::clear(Table& table) {
-  for (const auto& [name, ids] : table.readers) readers_.fetch_sub(ids.size());
+  for (const auto& [name, ids] : table.readers) {
+    readers_.fetch_sub(ids.size());
+    tracked_key_bytes.fetch_sub(tracked_bytes_of(name), std::memory_order_relaxed);
+  }
   keys_.fetch_sub(table.readers.size());
   table.readers.clear();
 }
@@ -399,6 +410,7 @@ std::vector<uint64_t> Tracking::take_out(Table& table, const std::string& name) 
   const auto found = table.readers.find(name);
   if (found == table.readers.end()) return {};
   std::vector<uint64_t> ids = std::move(found->second);
+  tracked_key_bytes.fetch_sub(tracked_bytes_of(name), std::memory_order_relaxed);
   table.readers.erase(found);
   keys_.fetch_sub(1, std::memory_order_relaxed);
   readers_.fetch_sub(ids.size(), std::memory_order_relaxed);
@@ -413,8 +425,11 @@ void Tracking::tick(size_t shard) {
 }
 
 bool Tracking::is_over_limit() const {
-  const auto limit = static_cast<size_t>(options_.current().tracking_table_max_keys);
-  return limit > 0 && keys() > limit;
+  const Options& options = options_.current();
+  const auto limit = static_cast<size_t>(options.tracking_table_max_keys);
+  return (limit > 0 && keys() > limit) ||
+         (on() &&
+          tracked_key_bytes.load(std::memory_order_relaxed) > room_beside_data(options.maxmemory));
 }
 
 void Tracking::make_room(Table& table, const std::set<Bytes>& stay, size_t drops_most) {
@@ -458,7 +473,10 @@ size_t Tracking::note_reads(const Effects& effects, size_t next, size_t change) 
     const MutexLock guard(table.mutex);
     drop_if_outdated(table);
     const auto [at, is_new] = table.readers.try_emplace(std::string(key.bytes));
-    if (is_new) keys_.fetch_add(1, std::memory_order_relaxed);
+    if (is_new) {
+      keys_.fetch_add(1, std::memory_order_relaxed);
+      tracked_key_bytes.fetch_add(tracked_bytes_of(key.bytes), std::memory_order_relaxed);
+    }
     add_reader(at->second, id);
   }
   return next;

@@ -72,6 +72,9 @@ struct TrackingMode {
   std::shared_ptr<ClientInfo> redirect = nullptr;  // who is told instead; nullptr: itself
 };
 
+// The client's mode and the index of all prefixes each have a copy.
+inline size_t tracking_prefix_bytes(Bytes prefix) { return 240 + 2 * prefix.size(); }
+
 class Tracking final : public ChangeListener {
  public:
   // Above so many keys in one message it says that all keys may have changed.
@@ -124,7 +127,9 @@ class Tracking final : public ChangeListener {
   size_t readers() const { return on() ? readers_.load(std::memory_order_relaxed) : 0; }
   size_t prefixes();
   uint64_t period() const { return period_.load(); }
-  bool is_over_limit() const;  // it reads the options (I21)
+  // Whether the tables exceed tracking-table-max-keys or room_beside_data(). It reads the options
+  // (I21).
+  bool is_over_limit() const;
 
  private:
   // Which clients have read which keys of one shard. Only a thread that holds or shares the shard

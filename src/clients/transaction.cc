@@ -8,6 +8,13 @@ namespace cobnut {
 
 // -- what is queued
 
+bool Transaction::can_grow(Args args) const {
+  size_t bytes = kQueuedBytes;
+  for (const Bytes arg : args.argv()) bytes += sizeof(Bytes) + arg.size();
+  if (queue_.size() == queue_.capacity()) bytes += 2 * queue_.size() * sizeof(Queued);
+  return can_hold_memory(bytes);
+}
+
 void Transaction::queue(const Request& request, Arena& arena) {
   Queued& queued = queue_.emplace_back(Queued{request.spec, request.args});
   flags_ |= flags_of(*request.spec, request.args.argv());
@@ -28,13 +35,17 @@ void Transaction::keep_args() {
     Args& args = queue_[owned_args_.size()].args;
     args = owned_args_.emplace_back(args).args();
     bytes_ += owned_args_.back().bytes();
+    held_.add(kQueuedBytes);
   }
 }
 
 void Transaction::clear_queue() {
   queue_.clear();
   if (queue_.capacity() > kCapacityKept) queue_.shrink_to_fit();
-  if (!owned_args_.empty()) owned_args_.clear();
+  if (!owned_args_.empty()) {
+    held_.release(owned_args_.size() * kQueuedBytes);
+    owned_args_.clear();
+  }
   flags_ = 0;
   only_keys_ = true;
   key_count_ = bytes_ = 0;
@@ -45,22 +56,31 @@ void Transaction::clear_queue() {
 
 void Transaction::watch(const ShardMap& shards, int db, const Key& key) {
   if (mark_ == nullptr) mark_ = std::make_shared<std::atomic<bool>>(false);
-  if (shards.of(key.position).watches.add(db, key, mark_))
-    watched_.push_back({db, std::string(key.bytes), key.position});
+  if (!shards.of(key.position).watches.add(db, key, mark_)) return;
+  watched_.push_back({db, std::string(key.bytes), key.position});
+  held_.add(watch_bytes(key.bytes));
+}
+
+void Transaction::clear_watched() {
+  watched_.clear();
+  if (watched_.capacity() > kCapacityKept) watched_.shrink_to_fit();
+  mark_ = nullptr;
 }
 
 bool Transaction::changed_and_unwatch(const ShardMap& shards) {
   for (const Watched& watched : watched_)
     shards.of(watched.position).watches.look(watched.db, watched.key());
   const bool changed = mark_ != nullptr && mark_->load();
-  for (const Watched& watched : watched_)
+  for (const Watched& watched : watched_) {
     shards.of(watched.position).watches.remove(watched.db, watched.key(), mark_);
-  watched_.clear();
-  mark_ = nullptr;
+    held_.release(watch_bytes(watched.name));
+  }
+  clear_watched();
   return changed;
 }
 
 void Transaction::unwatch(const ShardMap& shards, Mailbox& mailbox) {
+  for (const Watched& watched : watched_) held_.release(watch_bytes(watched.name));
   std::ranges::sort(watched_, {}, &Watched::position);  // a shard is a range of positions
   for (auto begin = watched_.begin(); begin != watched_.end();) {
     Shard& shard = shards.of(begin->position);
@@ -74,8 +94,7 @@ void Transaction::unwatch(const ShardMap& shards, Mailbox& mailbox) {
     shard.lock.push_call(std::move(remove), mailbox);
     begin = end;
   }
-  watched_.clear();
-  mark_ = nullptr;
+  clear_watched();
 }
 
 }  // namespace cobnut

@@ -38,6 +38,14 @@ class Transaction {
     Key key() const { return Key(name, position); }
   };
 
+  // `held` counts the watched keys and the queue's own memory. The destructor does not use it.
+  explicit Transaction(HeldMemory& held) : held_(held) {}
+
+  // The transaction and the shard's table each have a copy of the key.
+  static size_t watch_bytes(Bytes key) { return 320 + 2 * key.size(); }
+
+  // Whether the process has the memory to queue these arguments too.
+  bool can_queue(Args args) const { return bytes_ < kUncheckedBytes || can_grow(args); }
   // The arguments stay where they are until keep_args(), since EXEC often comes in the same turn.
   // `arena` belongs to that turn.
   void queue(const Request& request, Arena& arena);
@@ -74,7 +82,12 @@ class Transaction {
 
  private:
   static constexpr size_t kJoinMax = 32;       // commands, and keys
-  static constexpr size_t kCapacityKept = 16;  // the capacity that an empty queue_ keeps
+  static constexpr size_t kCapacityKept = 16;  // the capacity that an empty vector keeps
+  static constexpr size_t kUncheckedBytes = 64 << 10;
+  static constexpr size_t kQueuedBytes = sizeof(Queued) + sizeof(OwnedArgs);  // without arguments
+
+  bool can_grow(Args args) const;
+  void clear_watched();
 
   std::vector<Queued> queue_;
   std::deque<OwnedArgs> owned_args_;  // owned_args_[i] backs queue_[i]; later ones are still views
@@ -85,6 +98,7 @@ class Transaction {
   bool failed_ = false;
   std::vector<Watched> watched_;
   WatchMark mark_;
+  HeldMemory& held_;
 };
 
 // Whether the session keeps this request for EXEC instead of running it.

@@ -9,8 +9,9 @@ namespace {
 
 // Only the client's own commands change the name, so reading it here needs no mutex (I6).
 bool library_begins_with(const Client& client, Bytes prefix) {
-  if (client.in_script || client.info == nullptr || client.info->library == nullptr) return false;
-  return equal_ignore_case(Bytes(client.info->library->name).substr(0, prefix.size()), prefix);
+  if (client.in_script || client.info == nullptr || client.info->names == nullptr) return false;
+  return equal_ignore_case(Bytes(client.info->names->library.name).substr(0, prefix.size()),
+                           prefix);
 }
 
 }  // namespace

@@ -39,8 +39,7 @@ ClientLoads::Load ClientLoads::load_of(const ClientInfo& client, const Totals& n
   const float seconds =
       static_cast<float>(std::max(now.time_ms - then.time_ms, kRateWindowLeastMs)) / 1000;
   return {&client, static_cast<float>(now.commands - then.commands) / seconds,
-          static_cast<float>(now.bytes - then.bytes) / seconds,
-          client.input_bytes.load() + client.output_bytes.load(),
+          static_cast<float>(now.bytes - then.bytes) / seconds, client.memory_bytes(),
           std::max<int64_t>(now.time_ms - client.last_active_ms.load(), 0) / 1000};
 }
 

@@ -214,7 +214,7 @@ const Metric kMetricTable[] = {
     {"Memory", "mem_clients_slaves", kGauge, field<&Stats::replicas_memory>,
      "the part of mem_replication_backlog beyond repl-backlog-size, while there are replicas"},
     {"Memory", "mem_clients_normal", kGauge, field<&Stats::client_buffer_bytes>,
-     "bytes in the input and output buffers of clients"},
+     "bytes in the buffers, subscriptions, watched keys and other state of clients"},
     {"Memory", "mem_cluster_links", kGauge, field<&Stats::cluster_link_bytes>,
      "bytes that wait to be sent on the cluster bus"},
     {"Memory", "mem_not_counted_for_evict", kGauge, zero,

@@ -138,6 +138,8 @@ void cmd_client_setinfo(Context& cx, Args args) {
   if (!fits_client_field(value))
     return cx.reply.error_format(err::kClientAttributeText, shown_size(attribute),
                                  attribute.data());
+  const MemoryClaim claim(cx, value.size());
+  if (!claim) return;
   cx.server.clients.set_library(cx.session->info(), field, std::string(value));
   cx.reply.ok();
 }

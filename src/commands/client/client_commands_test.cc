@@ -182,7 +182,7 @@ TEST_CASE("CLIENT INFO and LIST describe the clients") {
            "\"id=1 addr=127.0.0.1:50001 laddr=127.0.0.1:6379 fd=8 name=joe age=0 idle=0 flags=N "
            "db=2 sub=0 psub=0 ssub=0 multi=-1 watch=0 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 "
            "rbs=0 rbp=0 "
-           "obl=0 oll=0 omem=0 tot-mem=750 events=r cmd=client|info user=default redir=-1 "
+           "obl=0 oll=0 omem=0 tot-mem=753 events=r cmd=client|info user=default redir=-1 "
            "resp=3 lib-name= lib-ver= tot-net-in=0 tot-net-out=0 tot-cmds=0\\x0a\"");
   const std::string list = server.run("client list");
   CHECK_EQ(lines_of(list), 4u);

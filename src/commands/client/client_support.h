@@ -3,6 +3,7 @@
 
 #include "base/errors.h"
 #include "command_api/command.h"
+#include "executor/admission/memory_claim.h"
 
 namespace cobnut {
 
@@ -16,7 +17,7 @@ inline bool fits_client_field(Bytes text) {
 
 // Checks a name for CLIENT SETNAME and HELLO. On a mistake it replies an error and returns false.
 inline bool client_name_valid(Context& cx, Bytes name) {
-  if (fits_client_field(name)) return true;
+  if (fits_client_field(name)) return static_cast<bool>(MemoryClaim(cx, name.size()));
   cx.reply.error(err::kClientName);
   return false;
 }

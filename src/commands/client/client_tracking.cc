@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
+#include "executor/admission/memory_claim.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -108,7 +109,10 @@ void cmd_client_tracking(Context& cx, Args args) {
   if (!equal_ignore_case(args[2], "on")) return cx.reply.error(err::kSyntax);
   const std::optional<TrackingMode> now = tracking.mode(session);
   if (const Bytes error = conflict(*wanted, now); !error.empty()) return cx.reply.error(error);
-  if (!prefixes_apart(cx, *wanted, now)) return;
+  size_t bytes = 0;
+  for (const Bytes prefix : wanted->prefixes) bytes += tracking_prefix_bytes(prefix);
+  const MemoryClaim claim(cx, bytes);
+  if (!claim || !prefixes_apart(cx, *wanted, now)) return;
   TrackingMode& mode = wanted->mode;
   if (mode.broadcast) {
     if (now) mode.prefixes = now->prefixes;

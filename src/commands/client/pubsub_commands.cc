@@ -2,6 +2,7 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
+#include "executor/admission/memory_claim.h"
 #include "executor/deferred/deferred_reply.h"
 #include "resp/reply_text.h"
 #include "server_state/cluster.h"
@@ -37,8 +38,20 @@ size_t subscriptions(Context& cx, ChannelKind kind) {
   return subscriber == nullptr ? 0 : subscriber->count(kind);
 }
 
+size_t new_subscription_bytes(Context& cx, ChannelKind kind, std::span<const Bytes> names) {
+  Subscriber* const subscriber = cx.server.channels.find(*cx.session);
+  size_t bytes = 0;
+  for (const Bytes name : names) {
+    if (subscriber == nullptr || !subscriber->names(kind).contains(name))
+      bytes += subscription_bytes(name);
+  }
+  return bytes;
+}
+
 template <ChannelKind kKind>
 void cmd_subscribe(Context& cx, Args args) {
+  const MemoryClaim claim(cx, new_subscription_bytes(cx, kKind, args.argv().subspan(1)));
+  if (!claim) return;
   Session& session = *cx.session;
   // A confirmation is no reply: CLIENT REPLY OFF does not stop it. EXEC sees to that itself.
   const bool replies = session.replies() == Session::ReplyMode::kOn || session.queueing();

@@ -2,6 +2,7 @@
 #include "base/errors.h"
 #include "clients/session.h"
 #include "commands/families.h"
+#include "executor/admission/memory_claim.h"
 #include "executor/multi.h"
 
 namespace cobnut {
@@ -23,6 +24,10 @@ void cmd_discard(Context& cx, Args) {
 
 void cmd_watch(Context& cx, Args args) {
   if (cx.session->queueing()) return cx.reply.error(err::kWatchInMulti);
+  size_t bytes = 0;
+  for (const Bytes key : args.argv().subspan(1)) bytes += Transaction::watch_bytes(key);
+  const MemoryClaim claim(cx, bytes);
+  if (!claim) return;
   for (size_t i = 0; i < args.key_count(); i++) watch(*cx.session, cx.server, args.key(i));
   cx.reply.ok();
 }

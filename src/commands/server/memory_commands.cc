@@ -167,14 +167,22 @@ std::string full_maps_report(std::span<const MapStats> maps) {
   return report;
 }
 
+std::string large_clients_report(const ServerStats& stats) {
+  constexpr uint64_t kBytesPerClient = 200 * 1024;
+  if (stats.clients == 0 || stats.client_buffer_bytes / stats.clients <= kBytesPerClient) return {};
+  return "- Clients have " + human_bytes(stats.client_buffer_bytes) +
+         " in buffers and other state: CLIENT LIST shows who reads too slowly (omem), sends too "
+         "much "
+         "(qbuf), or has many subscriptions or watched keys (tot-mem).\n";
+}
+
 std::string doctor_report(const ServerStats& stats) {
   constexpr uint64_t kWorthwhile = 5 << 20;  // bytes; below this, ratios mean nothing
   constexpr double kPeak = 1.5, kFragmented = 1.4;
   constexpr size_t kGapsPercent = 40;  // share of the allocated bytes from which gaps are reported
-  constexpr uint64_t kBuffersMany = 200 * 1024;  // bytes per client
-  const std::string full_maps = full_maps_report(stats.maps);
-  std::string report = memory_limit_report(stats.maxmemory) + full_maps;
-  if (stats.keyspace_bytes < kWorthwhile && !full_maps.empty()) return report;
+  const std::string findings = full_maps_report(stats.maps) + large_clients_report(stats);
+  std::string report = memory_limit_report(stats.maxmemory) + findings;
+  if (stats.keyspace_bytes < kWorthwhile && !findings.empty()) return report;
   if (stats.keyspace_bytes < kWorthwhile)
     return report + "There is so little data here that nothing can be said about its memory.\n";
   const bool fragmented = ratio(stats.process_resident, stats.keyspace_bytes) > kFragmented;
@@ -207,10 +215,6 @@ std::string doctor_report(const ServerStats& stats) {
         "- Tables, pools and timers take " + human_bytes(metadata) +
         ", more than metadata-space-percentage allows of maxmemory: there are very many small "
         "keys.\n";
-  if (stats.clients > 0 && stats.client_buffer_bytes / stats.clients > kBuffersMany)
-    report += "- Clients have " + human_bytes(stats.client_buffer_bytes) +
-              " in buffers: CLIENT LIST shows who reads too slowly (omem) or sends too much "
-              "(qbuf).\n";
   if (stats.maxmemory > 0 && stats.keyspace_bytes > stats.maxmemory / 10 * 9)
     report += "- Over 90 % of maxmemory is used.\n";
   return report.empty() ? "Nothing is wrong with the memory of this server.\n" : report;

@@ -7,6 +7,7 @@
 #include "commands/cluster/admin_commands.h"
 #include "commands/families.h"
 #include "commands/server/current_offset.h"
+#include "executor/admission/memory_claim.h"
 #include "executor/home_loop.h"
 #include "replication/master/replica_peer.h"
 #include "replication/replica/log_room.h"
@@ -179,6 +180,11 @@ void cmd_replconf(Context& cx, Args args) {
   auto& said = cx.session->info().replconf;
   if (said == nullptr) said = std::make_unique<std::vector<std::string>>();
   if (said->size() + argv.size() > kArgsMax) return cx.reply.error("ERR too many options");
+  size_t bytes = 0;
+  for (const Bytes arg : argv) bytes += arg.size();
+  const MemoryClaim claim(cx, bytes);
+  if (!claim) return;
+  cx.session->info().held.add(bytes);
   said->insert(said->end(), argv.begin(), argv.end());
   cx.reply.ok();
 }

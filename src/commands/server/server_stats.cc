@@ -80,7 +80,7 @@ void gather_cpu(ServerStats& stats) {
 void gather_scripts(ServerStats& stats) {
   stats.scripts = script_store().count();
   stats.lua_bytes = interpreter_bytes();
-  stats.script_bytes = script_store().bytes() + stats.lua_bytes;
+  stats.script_bytes = script_store().bytes() + function_store().bytes() + stats.lua_bytes;
   stats.scripts_evicted = script_store().evicted();
   for (const auto& [name, library] : function_store().all()) {
     stats.libraries++;
@@ -343,7 +343,7 @@ void gather_clients(Server& server, ServerStats& stats) {
   server.clients.each([&stats](const ClientInfo& client) {
     const uint64_t input = client.input_bytes.load(std::memory_order_relaxed);
     const uint64_t output = client.output_bytes.load(std::memory_order_relaxed);
-    stats.client_buffer_bytes += input + output;
+    stats.client_buffer_bytes += client.memory_bytes();
     stats.client_input_most = std::max(stats.client_input_most, input);
     stats.client_output_most = std::max(stats.client_output_most, output);
     stats.clients_watching += client.watching.load(std::memory_order_relaxed) > 0;

@@ -8,32 +8,25 @@
 #include "server_state/server.h"
 
 namespace cobnut {
-namespace {
 
-// Bytes, or a share of maxmemory, which is no limit while there is none. 0: no limit.
-uint64_t client_limit(const Options& options) {
+uint64_t client_memory_limit(const Options& options) {
   const Bytes text = options.maxmemory_clients;
   if (!text.ends_with('%')) return parse_uint(text).value_or(0);
   return options.maxmemory / 100 * parse_uint(text.substr(0, text.size() - 1)).value_or(0);
 }
 
-uint64_t buffer_bytes(const ClientInfo& client) {
-  return client.input_bytes.load(std::memory_order_relaxed) +
-         client.output_bytes.load(std::memory_order_relaxed);
-}
-
-}  // namespace
-
 void limit_client_memory(Server& server) {
-  const uint64_t limit = client_limit(server.options.current());
+  const uint64_t limit = client_memory_limit(server.options.current());
   const uint64_t overdraft = memory_overdraft();
   if (limit == 0 && overdraft == 0) return;
   std::vector<std::pair<uint64_t, std::shared_ptr<ClientInfo>>> by_bytes;
   uint64_t total = 0;
   for (auto& client : server.clients.all()) {
-    const uint64_t bytes = buffer_bytes(*client);
+    const uint64_t bytes = client->memory_bytes();
     total += bytes;
-    if (bytes > 0 && !client->no_evict.load(std::memory_order_relaxed))
+    // An idle client with a name or a few subscriptions is not worth closing.
+    const bool is_worthwhile = bytes > client->held.bytes() || bytes >= HeldMemory::kStepBytes;
+    if (is_worthwhile && !client->no_evict.load(std::memory_order_relaxed))
       by_bytes.emplace_back(bytes, std::move(client));
   }
   if (overdraft == 0 && total <= limit) return;
@@ -43,8 +36,8 @@ void limit_client_memory(Server& server) {
     const bool is_over_limit = limit > 0 && total > limit;
     if (!is_over_limit && (total <= affordable || bytes <= MemoryReservation::kUncheckedBytes))
       return;
-    log::warning("net", "client %s has %llu bytes in its buffers, %s: closed",
-                 client->address.c_str(), static_cast<unsigned long long>(bytes),
+    log::warning("net", "client %s uses %llu bytes, %s: closed", client->address.c_str(),
+                 static_cast<unsigned long long>(bytes),
                  is_over_limit ? "above maxmemory-clients" : "and the process is out of memory");
     client->kill();
     server.clients.remove(client->id);

@@ -35,9 +35,13 @@ inline size_t reply_bytes_max(const Session& session, const Options& options) {
   return most - std::min(most, session.output.bytes());
 }
 
-// Enforces maxmemory-clients by disconnecting the clients with the largest buffers until the total
-// is within the limit. It also disconnects those with large buffers if the process is about to run
-// out of memory. Any loop may call it. It runs about ten times a second.
+// Returns maxmemory-clients in bytes, or 0 for no limit. A share of maxmemory is no limit while
+// there is none.
+uint64_t client_memory_limit(const Options& options);
+
+// Enforces maxmemory-clients by disconnecting the clients that use the most memory until the total
+// is within the limit. It also disconnects those that use much if the process is about to run out
+// of memory. Any loop may call it. It runs about ten times a second.
 void limit_client_memory(Server& server);
 
 }  // namespace cobnut

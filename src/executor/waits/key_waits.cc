@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "clients/session.h"
 #include "command_api/arguments.h"
+#include "executor/admission/memory_claim.h"
 #include "executor/admission/request_keys.h"
 
 namespace cobnut {
@@ -17,6 +18,13 @@ namespace {
 Args without_big_args(Args args) {  // so that they are copied: the request still needs them
   args.set_big_args(nullptr);
   return args;
+}
+
+// The request and a shard's table each have a copy of a key. Other arguments count like keys.
+size_t key_wait_bytes(Args args) {
+  size_t bytes = 300 * args.key_count();
+  for (const Bytes arg : args.argv()) bytes += sizeof(Bytes) + 2 * arg.size();
+  return bytes;
 }
 
 Shard& shard_of(const Server& server, const Key& key) { return server.shards.of(key.position); }
@@ -40,12 +48,18 @@ KeyWait::KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until)
       home(info->home),
       sources(std::min(how.sources, args.key_count())),
       until_ms(until),
-      elements_min(how.elements_min != nullptr ? how.elements_min(cx, args) : 0) {}
+      elements_min(how.elements_min != nullptr ? how.elements_min(cx, args) : 0) {
+  info->held.add(key_wait_bytes(owned_args.args()));
+}
+
+KeyWait::~KeyWait() { info->held.release(key_wait_bytes(owned_args.args())); }
 
 void wait_for_keys(Context& cx, Args args, const KeyTaker& taker, int64_t until_ms) {
   DEBUG_ASSERT(cx.spec.flags & kBlocking);
   static constinit std::atomic<uint64_t> waits{0};
   if (cx.client.never_waits) return cx.reply.null_array();
+  const MemoryClaim claim(cx, key_wait_bytes(args));
+  if (!claim) return;
   auto wait = std::make_shared<KeyWait>(cx, args, taker, until_ms);
   wait->number = waits.fetch_add(1, std::memory_order_relaxed) + 1;
   wait->block = wait->info->blocked.register_wait();

@@ -61,6 +61,7 @@ struct KeyTaker {
 // change while it waits.
 struct KeyWait {
   KeyWait(Context& cx, Args args, const KeyTaker& how, int64_t until);
+  ~KeyWait();
   WaitTable::Place place_at(size_t key) const { return {number, key, elements_min}; }
 
   const CommandSpec& spec;
