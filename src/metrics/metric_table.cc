@@ -298,7 +298,7 @@ const Metric kMetricTable[] = {
     {"Memory", "number_of_cached_scripts", kGauge, field<&Stats::scripts>,
      "scripts that EVALSHA finds"},
     {"Memory", "used_memory_scripts", kGauge, field<&Stats::script_bytes>,
-     "bytes of scripts, their compiled code and the Lua interpreters"},
+     "bytes of scripts, libraries, their compiled code and the Lua interpreters"},
     {"Memory", "used_memory_lua", kGauge, field<&Stats::lua_bytes>,
      "bytes of the Lua interpreters"},
     {"Memory", "number_of_functions", kGauge, field<&Stats::functions>, "loaded functions"},

@@ -15,6 +15,13 @@ bool name_is_valid(Bytes name) {
   });
 }
 
+size_t stored_library_bytes(const Library& library) {
+  size_t bytes = stored_code_bytes(library.code);
+  for (const LuaFunction& function : library.functions)
+    bytes += 256 + 2 * function.name.size() + function.description.size();
+  return bytes;
+}
+
 }  // namespace
 
 Result<Library> make_library(Bytes code) {
@@ -59,11 +66,13 @@ std::shared_ptr<const Library> FunctionStore::Contents::exchange(
   std::shared_ptr<const Library> old;
   if (const auto node = libraries.extract(name)) {
     old = node.mapped();
+    bytes -= stored_library_bytes(*old);
     for (const LuaFunction& function : old->functions) functions.erase(to_lower(function.name));
   }
   if (library == nullptr) return old;
   for (const LuaFunction& function : library->functions)
     functions[to_lower(function.name)] = {library, &function};
+  bytes += stored_library_bytes(*library);
   libraries[name] = std::move(library);
   return old;
 }
@@ -80,16 +89,18 @@ void FunctionStore::replace_all(Contents contents) {
   generation_.fetch_add(1, std::memory_order_release);
 }
 
-Status FunctionStore::add(Library library, bool replaces) {
+Status FunctionStore::add(Library library, bool replaces, size_t bytes_max) {
   if (const MutexLock guard(mutex_); !replaces && contents_.libraries.contains(library.name))
     return Error{"ERR Library '" + library.name + "' already exists"};
   std::vector<Library> one;
   one.push_back(std::move(library));
-  return add_all(std::move(one), replaces, false);
+  return add_all(std::move(one), replaces, false, bytes_max);
 }
 
-Status FunctionStore::add_all(std::vector<Library> libraries, bool replaces, bool flushes) {
+Status FunctionStore::add_all(std::vector<Library> libraries, bool replaces, bool flushes,
+                              size_t bytes_max) {
   const MutexLock guard(mutex_);
+  const size_t bytes_before = contents_.bytes;
   Contents fresh;
   Contents& to = flushes ? fresh : contents_;
   Libraries before;  // what each changed name stood for
@@ -100,6 +111,8 @@ Status FunctionStore::add_all(std::vector<Library> libraries, bool replaces, boo
     const std::string name = library.name;
     before.emplace(name, to.exchange(name, std::make_shared<const Library>(std::move(library))));
   }
+  if (added.ok() && to.bytes > std::max(bytes_max, bytes_before))
+    added = too_much_code("libraries of functions", bytes_max);
   if (!added.ok()) {
     // All go before any returns, since a function may have moved from one to another.
     for (const auto& [name, old] : before) to.exchange(name, nullptr);
@@ -127,6 +140,11 @@ void FunctionStore::flush() {
 FunctionStore::Libraries FunctionStore::all() {
   const MutexLock guard(mutex_);
   return contents_.libraries;
+}
+
+size_t FunctionStore::bytes() {
+  const MutexLock guard(mutex_);
+  return contents_.bytes;
 }
 
 std::shared_ptr<const LuaFunction> FunctionStore::find(Bytes name) {

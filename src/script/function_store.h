@@ -42,14 +42,15 @@ class FunctionStore {
   using Libraries = std::map<std::string, std::shared_ptr<const Library>, std::less<>>;
 
   // Fails if it is there already, unless it `replaces`, or if another library has one of its
-  // functions.
-  Status add(Library library, bool replaces);
+  // functions, or if the libraries would grow beyond `bytes_max`.
+  Status add(Library library, bool replaces, size_t bytes_max = SIZE_MAX);
   // All of them or none. `flushes`: those that are there go first.
-  Status add_all(std::vector<Library> libraries, bool replaces, bool flushes);
+  Status add_all(std::vector<Library> libraries, bool replaces, bool flushes, size_t bytes_max);
   bool remove(Bytes name);
   void flush();
 
   Libraries all();
+  size_t bytes();
   // The function of this name, any case; nullptr: none. The library lives as long as the pointer.
   std::shared_ptr<const LuaFunction> find(Bytes name);
   // Grows with each library that comes, goes or is replaced.
@@ -73,6 +74,7 @@ class FunctionStore {
 
     Libraries libraries;
     std::map<std::string, Registered> functions;  // by their names in lower case
+    size_t bytes = 0;
   };
 
   void note_change(std::string name) NEEDS(mutex_);

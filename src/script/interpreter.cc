@@ -128,6 +128,15 @@ void* Interpreter::allocate(void* self, void* block, size_t before, size_t size)
   return true;
 }
 
+void Interpreter::limit_memory() {
+  memory_max_ = std::min(memory_bytes() + kReserveStepBytes, script_memory_max_);
+}
+
+void Interpreter::end_reservation() {
+  growth_.reset();
+  if (reserved_ > 0) reserved_by_scripts.fetch_sub(std::exchange(reserved_, 0));
+}
+
 Interpreter& Interpreter::of(lua_State* lua) {
   void* self = nullptr;
   lua_getallocf(lua, &self);
@@ -227,7 +236,7 @@ void Interpreter::begin(ScriptHost& host) {
   resp_ = 2;
   host_ = &host;
   ran_out_ = false;
-  memory_max_ = std::min(memory_bytes() + kReserveStepBytes, script_memory_max_);
+  limit_memory();
   looked_ms_ = 0;
   instructions_ = kInstructionsAtFirst;
   lua_sethook(lua_, on_count, LUA_MASKCOUNT, instructions_);
@@ -280,7 +289,7 @@ void Interpreter::end(Run& run, const Status& status) {
   }
   growth_.reset();
   collect_garbage();
-  if (reserved_ > 0) reserved_by_scripts.fetch_sub(std::exchange(reserved_, 0));
+  end_reservation();
 }
 
 // Lua's collector works in steps while scripts run. All garbage is collected at once only if it
@@ -322,13 +331,14 @@ void Interpreter::push_script(const Script& script) {
 
 Result<KeyProof> Interpreter::compile(const Script& script, const CommandTable& commands) {
   KeyProof proof;
-  memory_max_ = script_memory_max_;
+  limit_memory();
   const Status compiled = protect([&] {
     push_script(script);
     proof = prove_keys(lua_, commands);
   });
   memory_max_ = SIZE_MAX;
   collect_garbage();
+  end_reservation();
   RETURN_IF_ERROR(compiled);
   return proof;
 }

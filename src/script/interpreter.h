@@ -96,6 +96,8 @@ class Interpreter {
   static Interpreter& of(lua_State* lua);
   static void* allocate(void* self, void* block, size_t before, size_t size);
   bool reserve_memory(size_t bytes, size_t block_bytes);
+  void limit_memory();
+  void end_reservation();
   void open();
 
   // Calls body(), which may use Lua. The error is the reason why it did not come to its end.

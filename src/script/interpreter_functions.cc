@@ -78,6 +78,7 @@ Status Interpreter::load_library(Library& library, int64_t longest_ms) {
   loading_ = &library;
   loading_until_ms_ = monotonic_clock_ms() + longest_ms;
   memory_max_ = script_memory_max_;
+  if (longest_ms == kNewLibraryMs) limit_memory();  // a known one must load whatever else runs
   const Status loaded = protect([&] {
     if (compile_text(lua_, library.body(), "@user_function") != 0) lua_error(lua_);
     compiled = true;
@@ -102,6 +103,7 @@ Status Interpreter::load_library(Library& library, int64_t longest_ms) {
   memory_max_ = SIZE_MAX;
   static_cast<void>(protect([this] { set_function_loading(lua_, false); }));
   collect_garbage();
+  end_reservation();
   if (loaded.ok())
     return library.functions.empty() ? Status(Error{"ERR No functions registered"}) : Status(Ok{});
   if (!compiled) return Error{"ERR Error compiling function: " + loaded.error()};

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/table.h"
+#include "executor/admission/memory_claim.h"
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
@@ -243,7 +244,38 @@ InterpreterLease::~InterpreterLease() {
   if (pooled_->forget_removed_scripts()) idle_.push_back(std::move(pooled_));
 }
 
-Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
+// Each thread may come to have a compiled copy, about as large as the text.
+size_t code_bytes_max(const Context& cx) {
+  constexpr size_t kBytesLeast = 4 << 20;
+  if (cx.client.replays) return SIZE_MAX;
+  const size_t maxmemory = cx.server.options.current().maxmemory;
+  const size_t room = std::min(room_beside_data(maxmemory), maxmemory > 0 ? maxmemory : SIZE_MAX);
+  return std::max(room / (cx.server.loops.size() + 1), kBytesLeast);
+}
+
+Status check_code_size(Bytes text, size_t bytes_max) {
+  if (bytes_max == SIZE_MAX) return Ok{};
+  const size_t bytes = stored_code_bytes(text);
+  if (bytes > bytes_max) return too_much_code("a script or a library", bytes_max);
+  if (!can_hold_memory(2 * bytes)) return Error{std::string(kNoMemoryInProcess)};
+  return Ok{};
+}
+
+namespace {
+
+Result<std::shared_ptr<const Script>> store_script(Script script, bool stays, size_t bytes_max) {
+  std::shared_ptr<const Script> added = script_store().add(std::move(script), stays, bytes_max);
+  if (added == nullptr) return too_much_code("loaded scripts", bytes_max);
+  return added;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays, size_t bytes_max) {
+  // A known script is added again, since one from EVAL may be evicted.
+  if (const std::shared_ptr<const Script> known = stays ? script_with_text(text) : nullptr)
+    return store_script(*known, stays, bytes_max);
+  RETURN_IF_ERROR(check_code_size(text, bytes_max));
   Result<Script> script = make_script(text);
   RETURN_IF_ERROR(script);
   const uint64_t id = script->id;
@@ -254,8 +286,8 @@ Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays) {
   script->is_always_proven = proof->is_proven() && proof->conditions.empty();
   script->calls_time = proof->calls_time;
   script->conditions = std::move(proof->conditions);
-  std::shared_ptr<const Script> added = script_store().add(std::move(*script), stays);
-  if (added->id != id) interpreter->forget_script(id);  // it was there already
+  Result<std::shared_ptr<const Script>> added = store_script(std::move(*script), stays, bytes_max);
+  if (!added.ok() || (*added)->id != id) interpreter->forget_script(id);  // refused, or known
   return added;
 }
 

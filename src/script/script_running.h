@@ -75,8 +75,14 @@ FunctionStore& function_store();
 std::shared_ptr<const Script> script_to_call(Bytes sha);  // in upper or lower case
 std::shared_ptr<const Script> script_with_text(Bytes text);
 std::shared_ptr<const LuaFunction> function_to_call(Bytes name);
-// Compiles a script, tries to prove it, and puts it into the store.
-Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays);
+// The limit for each of three kinds of code: loaded scripts, scripts of EVAL, and libraries. The
+// keys do not lower it, so a full cache still loads scripts. Replayed commands have no limit.
+size_t code_bytes_max(const Context& cx);
+// Fails if this one text exceeds `bytes_max`, or if the process lacks the memory to copy it.
+Status check_code_size(Bytes text, size_t bytes_max);
+// Compiles a script unless it is known, tries to prove it, and puts it into the store.
+Result<std::shared_ptr<const Script>> load_script(Bytes text, bool stays,
+                                                  size_t bytes_max = SIZE_MAX);
 // An interpreter of this thread, with all functions loaded, that nobody else uses meanwhile: other
 // scripts may yield on the same loop.
 class InterpreterLease {
@@ -112,9 +118,9 @@ class InterpreterLease {
   std::unique_ptr<Pooled> pooled_;
 };
 
-// Runs a library in an interpreter of its own, so that it can be put into the store. A client's must load. One that a file of
-// this server holds may not, since other versions have accepted other code: it keeps its code and
-// gets no functions, and a warning says why.
+// Runs a library in an interpreter of its own, so that it can be put into the store. A client's
+// must load. One that a file of this server holds may not, since other versions have accepted other
+// code: it keeps its code and gets no functions, and a warning says why.
 Result<Library> open_library(Bytes code, bool is_stored);
 
 // Each loop calls this now and then, and after a flush. So scripts and functions that are gone take

@@ -77,6 +77,11 @@ Result<Script> make_script(Bytes text) {
                 .flags = *flags};
 }
 
+Error too_much_code(Bytes what, size_t bytes_max) {
+  return {"OOM the code of " + std::string(what) + " may take " + std::to_string(bytes_max) +
+          " bytes, a share of maxmemory and of the memory beyond it"};
+}
+
 std::shared_ptr<const Script> ScriptStore::find(Bytes sha) {
   const MutexLock guard(mutex_);
   const auto found = scripts_.find(sha);
@@ -85,30 +90,36 @@ std::shared_ptr<const Script> ScriptStore::find(Bytes sha) {
   return found->second.script;
 }
 
-std::shared_ptr<const Script> ScriptStore::add(Script script, bool stays) {
+std::shared_ptr<const Script> ScriptStore::add(Script script, bool stays, size_t bytes_max) {
   const MutexLock guard(mutex_);
   const std::string sha = script.sha;
-  const auto [at, is_new] = scripts_.try_emplace(sha);
-  Entry& entry = at->second;
-  if (is_new) {
-    entry.script = std::make_shared<const Script>(std::move(script));
-    entry.used = used_.end();
-    if (!stays) entry.used = used_.insert(used_.end(), sha);
-    generation_.fetch_add(1, std::memory_order_release);
-  } else if (stays && entry.used != used_.end()) {
-    used_.erase(std::exchange(entry.used, used_.end()));
+  const size_t bytes = stored_code_bytes(script.text);
+  const auto known = scripts_.find(sha);
+  if (known != scripts_.end() && (!stays || known->second.used == used_.end()))
+    return known->second.script;
+  if (stays && staying_bytes_ + bytes > bytes_max) return nullptr;
+  (stays ? staying_bytes_ : used_bytes_) += bytes;
+  if (known != scripts_.end()) {
+    used_.erase(std::exchange(known->second.used, used_.end()));
+    used_bytes_ -= bytes;
+    return known->second.script;
   }
-  std::shared_ptr<const Script> added = entry.script;
-  if (used_.size() > kEvalMax) {
-    const auto oldest = scripts_.find(used_.front());
-    removed_.push_back(oldest->second.script->id);
-    if (removed_.size() > kEvalMax) removed_.pop_front();
-    scripts_.erase(oldest);
-    used_.pop_front();
-    evicted_.fetch_add(1, std::memory_order_relaxed);
-    removals_.fetch_add(1, std::memory_order_release);
-  }
+  std::shared_ptr<const Script> added = std::make_shared<const Script>(std::move(script));
+  scripts_.emplace(sha, Entry{added, stays ? used_.end() : used_.insert(used_.end(), sha)});
+  generation_.fetch_add(1, std::memory_order_release);
+  while (used_.size() > kEvalMax || (used_.size() > 1 && used_bytes_ > bytes_max)) evict_oldest();
   return added;
+}
+
+void ScriptStore::evict_oldest() {
+  const auto oldest = scripts_.find(used_.front());
+  used_bytes_ -= stored_code_bytes(oldest->second.script->text);
+  removed_.push_back(oldest->second.script->id);
+  if (removed_.size() > kEvalMax) removed_.pop_front();
+  scripts_.erase(oldest);
+  used_.pop_front();
+  evicted_.fetch_add(1, std::memory_order_relaxed);
+  removals_.fetch_add(1, std::memory_order_release);
 }
 
 void ScriptStore::flush() {
@@ -116,6 +127,7 @@ void ScriptStore::flush() {
   scripts_.clear();
   used_.clear();
   removed_.clear();
+  staying_bytes_ = used_bytes_ = 0;
   generation_.fetch_add(1, std::memory_order_release);
   removals_.fetch_add(1, std::memory_order_release);
 }
@@ -134,9 +146,7 @@ size_t ScriptStore::count() {
 
 size_t ScriptStore::bytes() {
   const MutexLock guard(mutex_);
-  size_t bytes = 0;
-  for (const auto& [sha, entry] : scripts_) bytes += sizeof(Script) + entry.script->text.size();
-  return bytes;
+  return staying_bytes_ + used_bytes_;
 }
 
 }  // namespace cobnut

@@ -1,5 +1,5 @@
 // The scripts of the process by the SHA-1 of their text: those of SCRIPT LOAD stay, of those of
-// EVAL the kEvalMax that were used last. Any thread.
+// EVAL the kEvalMax that were used last. Each of the two kinds has a limit in bytes. Any thread.
 #pragma once
 
 #include <atomic>
@@ -46,13 +46,19 @@ std::string script_sha(Bytes text);
 Result<ScriptFlags> script_flags(Bytes text);  // reads the first line
 Result<Script> make_script(Bytes text);
 
+// What a script or a library counts as: its text, and a guess for the structures around it.
+inline size_t stored_code_bytes(Bytes text) { return 512 + text.size(); }
+// The error for code above its limit. `what` names its kind, such as "loaded scripts".
+Error too_much_code(Bytes what, size_t bytes_max);
+
 class ScriptStore {
  public:
   static constexpr size_t kEvalMax = 500;
 
   // nullptr: none of this name.
   std::shared_ptr<const Script> find(Bytes sha);
-  std::shared_ptr<const Script> add(Script script, bool stays);
+  // Returns nullptr if the scripts that stay would exceed `bytes_max`. Others are evicted there.
+  std::shared_ptr<const Script> add(Script script, bool stays, size_t bytes_max = SIZE_MAX);
   void flush();
   // Grows when a script comes or goes. Between two such changes one find() marks a script as used.
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
@@ -75,6 +81,8 @@ class ScriptStore {
     std::list<std::string>::iterator used;  // in used_; its end: the script stays
   };
 
+  void evict_oldest() NEEDS(mutex_);
+
   Mutex mutex_;
   std::map<std::string, Entry, std::less<>> scripts_ GUARDED_BY(mutex_);
   std::list<std::string> used_ GUARDED_BY(mutex_);  // scripts from EVAL, the latest last
@@ -82,6 +90,8 @@ class ScriptStore {
   std::deque<uint64_t> removed_ GUARDED_BY(mutex_);  // the latest last, up to kEvalMax
   std::atomic<uint64_t> removals_{0};
   std::atomic<uint64_t> generation_{0};
+  size_t staying_bytes_ GUARDED_BY(mutex_) = 0;
+  size_t used_bytes_ GUARDED_BY(mutex_) = 0;  // the scripts in used_
 };
 
 }  // namespace cobnut

@@ -29,7 +29,8 @@ bool fcall_only_reads(std::span<const Bytes> argv) {
 
 // A library with its functions. Nothing: the error is replied.
 std::optional<Library> compile_library(Context& cx, Bytes code) {
-  Result<Library> library = open_library(code, cx.client.replays);
+  const Status fits = check_code_size(code, code_bytes_max(cx));
+  Result<Library> library = fits.ok() ? open_library(code, cx.client.replays) : Error{fits.error()};
   if (library.ok()) return std::move(*library);
   cx.reply.error(library.error());
   return std::nullopt;
@@ -54,7 +55,7 @@ void cmd_function_load(Context& cx, Args args) {
   std::optional<Library> library = compile_library(cx, args[args.size() - 1]);
   if (!library) return;
   const std::string name = library->name;
-  const Status stored = function_store().add(std::move(*library), replaces);
+  const Status stored = function_store().add(std::move(*library), replaces, code_bytes_max(cx));
   if (!stored.ok()) return cx.reply.error(stored.error());
   record_change(cx, args);
   cx.reply.bulk(name);
@@ -182,7 +183,8 @@ void cmd_function_restore(Context& cx, Args args) {
     if (!library) return;
     libraries.push_back(std::move(*library));
   }
-  const Status stored = function_store().add_all(std::move(libraries), replaces, flushes);
+  const Status stored =
+      function_store().add_all(std::move(libraries), replaces, flushes, code_bytes_max(cx));
   if (!stored.ok()) return cx.reply.error(stored.error());
   if (flushes)
     flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "FUNCTION RESTORE FLUSH");

@@ -11,9 +11,9 @@
 namespace cobnut {
 namespace {
 
-// Brings a script into the store. nullptr: it does not compile, and the error is replied.
+// Brings a script into the store. nullptr: the error is replied.
 std::shared_ptr<const Script> add_script(Context& cx, Bytes text, bool stays) {
-  Result<std::shared_ptr<const Script>> script = load_script(text, stays);
+  Result<std::shared_ptr<const Script>> script = load_script(text, stays, code_bytes_max(cx));
   if (!script.ok()) {
     cx.reply.error(script.error());
     return nullptr;
@@ -67,10 +67,7 @@ ScriptProof evalsha_proof(std::span<const Bytes> argv) {
 // ---- SCRIPT
 
 void cmd_script_load(Context& cx, Args args) {
-  // A known script needs no compiling. It is added again, since one from EVAL may be evicted.
-  const std::shared_ptr<const Script> known = script_with_text(args[2]);
-  const std::shared_ptr<const Script> script =
-      known != nullptr ? script_store().add(*known, true) : add_script(cx, args[2], true);
+  const std::shared_ptr<const Script> script = add_script(cx, args[2], true);
   if (script != nullptr) cx.reply.bulk(script->sha);
 }
 

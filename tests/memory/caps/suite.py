@@ -5,11 +5,11 @@ COBNUT_TEST_BINARY is ignored, because a sanitizer cannot start under a cap on a
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import (dropped_values, gaps, huge_samples, long_replies, many_threads, open_files, saves, short_lives,
-               small_container)
+from . import (dropped_values, gaps, held_state, huge_samples, loaded_code, long_replies, many_threads, open_files,
+               saves, short_lives, small_container)
 
 SCENARIOS = tests_in(long_replies, huge_samples, open_files, gaps, many_threads, saves, dropped_values, small_container,
-                     short_lives)
+                     short_lives, held_state, loaded_code)
 SUITE = Suite(__doc__, SCENARIOS, seconds=48, allows_sanitizers=False)
 
 
