@@ -22,7 +22,6 @@ constexpr ErrorPrefix kErrorPrefixes[] = {
     {"OOM the cold ", ErrorKind::kClient},  // These two would not fit into an empty server either.
     {"OOM the value would take ", ErrorKind::kClient},
     {"OOM subscriptions, ", ErrorKind::kResources},
-    {"OOM the server is at ", ErrorKind::kResources},
     {"OOM the code of ", ErrorKind::kResources},
     {"OOM ", ErrorKind::kMemory},
     {"BUSY ", ErrorKind::kBusy},

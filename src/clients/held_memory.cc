@@ -1,23 +1,16 @@
 #include "clients/held_memory.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 
 #include "base/assert.h"
 #include "base/machine_memory.h"
-#include "memory/process_memory.h"
+#include "memory/reservation.h"
 
 namespace cobnut {
 namespace {
 
 // It is negative for a moment if a release overtakes another thread's addition.
 constinit std::atomic<int64_t> held_steps{0};
-
-uint64_t address_space_limit() {
-  rlimit limit{};
-  return getrlimit(RLIMIT_AS, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
-}
 
 }  // namespace
 
@@ -36,7 +29,7 @@ size_t HeldMemory::total() {
 }
 
 size_t room_beside_data(uint64_t maxmemory) {
-  static const uint64_t available = std::min(available_memory(), address_space_limit());
+  static const uint64_t available = std::min(available_memory(), address_ulimit());
   // A maxmemory near the limit or above it must still leave some room.
   return std::max(available - std::min(available, maxmemory), available / 8) / 4;
 }
@@ -46,7 +39,7 @@ bool can_hold_memory(size_t bytes) {
   static thread_local size_t unasked = 0;
   unasked += bytes;
   if (unasked < kUnaskedMax) return true;
-  const bool is_spared = can_spare_memory(bytes);
+  const bool is_spared = MemoryReservation(MemoryReservation::kSmallBytes).take(unasked);
   unasked = is_spared ? 0 : unasked - bytes;
   return is_spared;
 }

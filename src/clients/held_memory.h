@@ -28,11 +28,12 @@ class HeldMemory {
   std::atomic<int64_t> bytes_{0};
 };
 
-// Returns a quarter of what maxmemory leaves of the machine, the container or `ulimit -v`. So the
+// Returns a quarter of what maxmemory leaves of the machine, the container or a ulimit. So the
 // data can still grow to maxmemory after clients have taken that much.
 size_t room_beside_data(uint64_t maxmemory);
 
-// Like can_spare_memory(), but it asks the system only once for each 256 KiB of this thread.
+// Returns whether the process can spare these bytes. It asks as the owner of a large reservation,
+// once for each 256 KiB of this thread.
 bool can_hold_memory(size_t bytes);
 
 }  // namespace cobnut

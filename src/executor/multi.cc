@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/errors.h"
 #include "command_api/changes/effects.h"
-#include "executor/admission/memory_claim.h"
 #include "executor/call.h"
 #include "executor/eviction/map_limits.h"
 #include "executor/eviction/script_growth.h"
@@ -102,7 +101,7 @@ Bytes queue_request(const Request& request, HomeLoop& home) {
   Session& session = *request.session;
   const Bytes error = refusal(CallSite::kQueue, {request, session.client, home.server});
   if (!error.empty()) return error;
-  if (!session.transaction->can_queue(request.args)) return kNoMemoryInProcess;
+  if (!session.transaction->can_queue(request.args)) return lack_of_spare_memory();
   session.transaction->queue(request, home.arena);  // it counts when EXEC runs it
   session.info().queued.store(static_cast<int>(session.transaction->queued().size()),
                               std::memory_order_relaxed);

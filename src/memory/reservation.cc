@@ -112,16 +112,6 @@ class ReservationLedger {
 
 thread_local size_t bytes_reserved_for_turn = 0;
 
-// Returns the lower one of `ulimit -v` and `ulimit -d`, or UINT64_MAX.
-uint64_t address_ulimit() {
-  uint64_t lowest = UINT64_MAX;
-  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
-    if (rlimit limit{}; getrlimit(resource, &limit) == 0)
-      lowest = std::min<uint64_t>(lowest, limit.rlim_cur);
-  }
-  return lowest;
-}
-
 }  // namespace
 
 bool MemoryReservation::take_from_process(size_t bytes) {
@@ -159,6 +149,15 @@ void release_turn_memory() {
 }
 
 size_t memory_overdraft() { return ReservationLedger::instance().overdraft(); }
+
+uint64_t address_ulimit() {
+  uint64_t lowest = UINT64_MAX;
+  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
+    if (rlimit limit{}; getrlimit(resource, &limit) == 0)
+      lowest = std::min<uint64_t>(lowest, limit.rlim_cur);
+  }
+  return lowest;
+}
 
 std::string no_spare_memory_error() {
   const MemoryLimit limit = recent_memory_limit();

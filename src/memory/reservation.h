@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace cobnut {
@@ -61,6 +62,9 @@ void release_turn_memory();
 // Returns by how many bytes the process has passed the point at which even small reservations are
 // refused. Any thread.
 size_t memory_overdraft();
+
+// Returns the lower one of `ulimit -v` and `ulimit -d`, or UINT64_MAX.
+uint64_t address_ulimit();
 
 // The error reply to a refused request, which names the limit. Any thread.
 std::string no_spare_memory_error();

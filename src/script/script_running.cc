@@ -12,7 +12,8 @@
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "command_api/table.h"
-#include "executor/admission/memory_claim.h"
+#include "clients/held_memory.h"
+#include "memory/reservation.h"
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
@@ -257,7 +258,7 @@ Status check_code_size(Bytes text, size_t bytes_max) {
   if (bytes_max == SIZE_MAX) return Ok{};
   const size_t bytes = stored_code_bytes(text);
   if (bytes > bytes_max) return too_much_code("a script or a library", bytes_max);
-  if (!can_hold_memory(2 * bytes)) return Error{std::string(kNoMemoryInProcess)};
+  if (!can_hold_memory(2 * bytes)) return Error{no_spare_memory_error()};
   return Ok{};
 }
 

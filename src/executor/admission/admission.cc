@@ -18,6 +18,7 @@
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
 #include "executor/tier/tier_gate.h"
+#include "memory/reservation.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/feature_table.h"
 
@@ -450,6 +451,8 @@ Bytes admit(const AdmissionRequest& attempt, TransactionAdmission* admission) {
 }
 
 }  // namespace
+
+Bytes lack_of_spare_memory() { return say(no_spare_memory_error()); }
 
 Bytes refusal(CallSite site, const AdmissionRequest& attempt, TransactionAdmission* admission) {
   switch (site) {

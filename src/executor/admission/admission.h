@@ -20,6 +20,9 @@ namespace cobnut {
 Bytes refusal(CallSite site, const AdmissionRequest& attempt,
               TransactionAdmission* admission = nullptr);
 
+// Returns no_spare_memory_error() as a text that stays valid as long as that of refusal().
+Bytes lack_of_spare_memory();
+
 // Faster form of refusal() for CallSite::kRun, which every GET and SET goes through.
 Bytes refusal_to_run(const Request& request, const Client& client, Server& server, Keys& keys);
 // Calls refusal() for CallSite::kRead, but only if the client's state may forbid some command.

@@ -1,6 +1,7 @@
 #include "executor/admission/memory_claim.h"
 
 #include "executor/admission/client_memory.h"
+#include "memory/reservation.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -23,7 +24,7 @@ bool MemoryClaim::reserve(Context& cx, size_t bytes) {
     return false;
   }
   if (can_hold_memory(bytes)) return true;
-  cx.reply.error(kNoMemoryInProcess);
+  cx.reply.error(no_spare_memory_error());
   return false;
 }
 

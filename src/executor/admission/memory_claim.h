@@ -12,9 +12,6 @@
 
 namespace cobnut {
 
-constexpr Bytes kNoMemoryInProcess =
-    "OOM the server is at the memory limit of its machine, its container or ulimit -v";
-
 // It reserves the bytes while it lives, so that commands on other threads cannot get the same room.
 // The command adds what it keeps to ClientInfo::held.
 class MemoryClaim {

@@ -138,6 +138,6 @@ def test_long_transaction_is_refused(fixture: Fixture) -> None:
     with Capped(fixture) as server, server.connect() as client:
         client.ok("MULTI")
         replies = (client.call("SET", "key", b"v" * MB) for _ in range(512))
-        assert next(filter(resp.is_error, replies)).startswith("OOM the server is at the memory limit")
+        assert next(filter(resp.is_error, replies)).startswith("OOM the command needs more memory")
         client.expect("EXEC", "EXECABORT*")
         assert client.call("EXISTS", "key") == 0
