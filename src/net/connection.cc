@@ -10,6 +10,7 @@
 #include "io/lingering.h"
 #include "io/sockets.h"
 #include "io/tls.h"
+#include "memory/reservation.h"
 #include "net/acceptor.h"
 #include "net/loop_thread.h"
 #include "server_state/node_login.h"
@@ -106,9 +107,30 @@ void Connection::on_read(size_t bytes) {
   if (awaits_greeting_) [[unlikely]]
     check_greeting();
   home.sessions.ready(*this);
+  if (input.bytes() > MemoryReservation::kUncheckedBytes) [[unlikely]]
+    limit_input_memory(bytes);
   if (bytes >= kReadLeast) [[unlikely]]
     look_for_big_arg();
   if (home.arena.used() > Executor::kTurnBytes) thread().run_early_turn();
+}
+
+// The process must be able to spare another read. A buffer without a big argument doubles.
+[[gnu::cold]] void Connection::limit_input_memory(size_t read_bytes) {
+  const size_t more = input.big_arg_missing() > 0 ? read_bytes : input.unread().size();
+  if (closing || MemoryReservation(input.bytes()).take(more)) return;
+  log::warning("net", "client %s is closed: its requests cannot be buffered for lack of memory",
+               info().address.c_str());
+  thread().home().counters.query_buffer_limit_disconnections.add();
+  // Only the first request has big arguments, so the error is its reply. The connection lingers,
+  // because the client reads that reply only after it has sent the rest.
+  if (input.has_big_args() && state() == State::kReady) {
+    push("-" + no_spare_memory_error() + "\r\n");
+    info().dismiss();
+    dismiss();
+  } else {
+    close();
+  }
+  thread().run_early_turn();  // frees the input
 }
 
 // A big argument gets its block at the end of a turn. Without an early turn, the next reads would

@@ -78,6 +78,7 @@ class Connection final : private Stream::Owner, public Session {
 
   LoopThread& thread() const;
   size_t missing_bytes() const;
+  void limit_input_memory(size_t read_bytes);
   void look_for_big_arg();
   void check_greeting();
   bool done() const;

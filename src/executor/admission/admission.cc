@@ -11,12 +11,14 @@
 #include "base/modules.h"
 #include "base/text.h"
 #include "clients/transaction.h"
+#include "command_api/changes/effects.h"
 #include "executor/admission/access_check.h"
 #include "executor/admission/disk_use.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
+#include "executor/eviction/request_shards.h"
 #include "executor/tier/tier_gate.h"
 #include "memory/reservation.h"
 #include "server_state/cluster_errors.h"
@@ -168,10 +170,22 @@ Bytes slots_are_here(const AdmissionRequest& attempt) {
   return error.empty() ? Bytes() : say(std::move(error));
 }
 
+// A string keeps the block of its argument, and other types copy it. A record is built, and then
+// copied for the AOF or the replicas.
+[[gnu::cold]] Bytes big_args_fit(const AdmissionRequest& attempt) {
+  const Effects* const effects = attempt.keys != nullptr ? attempt.keys->effects() : nullptr;
+  const size_t copies = (attempt.request.spec->type == Type::kString ? 0 : 1) +
+                        (effects != nullptr && effects->wants_records() ? 2 : 0);
+  const bool fits = reserve_for_turn(copies * arg_bytes(attempt.request.args));
+  return fits ? Bytes() : lack_of_spare_memory();
+}
+
 [[gnu::always_inline]] inline Bytes has_memory(const AdmissionRequest& attempt) {
   if (!(attempt.flags() & kDenyOom) || attempt.client.over_limit) return {};
   if (attempt.server.options.current().maxmemory == 0) return {};
-  return memory_admits(attempt.request, attempt.keys, attempt.server) ? Bytes() : err::kOutOfMemory;
+  if (!memory_admits(attempt.request, attempt.keys, attempt.server)) return err::kOutOfMemory;
+  const Session* const session = attempt.request.session;
+  return session != nullptr && session->input.has_big_args() ? big_args_fit(attempt) : Bytes();
 }
 
 // TierGate checks this for a command and for EXEC. A script's writes are not known that early.

@@ -1,4 +1,6 @@
 """Requests that need much more memory than their data."""
+import contextlib
+
 from tests.harness import Fixture, Server, resp, until
 from tests.harness.capped import MB, read_to_end
 from tests.harness.container import start_in_container
@@ -67,3 +69,22 @@ def test_script_that_grows(fixture: Fixture) -> None:
         # The heap keeps the addresses of freed memory, and `prlimit` counts them.
         count = 40 if "prlimit" in server.wrapper else 4000
         assert len(server.ask("LRANGE", "list", 0, count - 1)) == count
+
+
+def test_long_requests(fixture: Fixture) -> None:
+    """a request that the container cannot hold or store changes nothing, and a shorter one is served"""
+    server = start(fixture, 128)
+    require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+    limit = "the container's limit of 128 MB"
+    for command, megabytes in (("SET", 200), ("SET", 60), ("RPUSH", 60)):
+        with server.client() as client:
+            assert is_refused(client.call(command, "long", b"v" * megabytes * MB), limit), (command, megabytes)
+    answers = send_at_once(server, [["ECHO", b"v" * 8 * MB]], 40)
+    assert all(line == b"" or line.startswith((b"$", b"-OOM ")) for line, _ in answers), answers
+
+    with server.client() as client, contextlib.suppress(ConnectionError):
+        client.send_requests([["BLPOP", "none", 0]])
+        for _ in range(2000):
+            client.send_requests([["SET", "long", b"v" * 1000]] * 100)
+    assert server.ask("EXISTS", "long") == 0
+    assert server.ask("SET", "long", b"v" * 4 * MB) == b"OK"
