@@ -72,7 +72,8 @@ ANNOUNCE = test -f build/cobnut || echo "Compiling the server with all its featu
 
 OLD_BINARY = tools/old_binary $(if $(filter yes,$(OPTIMISED)),--optimised)
 
-SUITES = applications archive backups buckets chart cluster compaction compression crash failover follow maps mirror mixed replicas search stores switching tier tls
+SUITES = applications archive backups buckets chart cluster compaction compression container crash failover follow listpacks maps mirror mixed \
+  replicas search stores switching tier tls
 
 .PHONY: help run test program dev old-binary upgrades build check lint format docs clean $(SUITES) big compat fuzz peer-files simulation bench soak \
   asan ubsan tsan asan-integration tsan-integration asan-build ubsan-build tsan-build \
@@ -256,9 +257,11 @@ chart:          # the Helm chart with a real API server, and its pods as process
 cluster:        # clusters alone and with Redis and Valkey: redis-cli --cluster, kills, client libraries; CLUSTER=--help
 compaction:     # compactions beside writes, kills, power cuts, faults and the other features; COMPACTION="--rounds 500 --seed 7"
 compression:    # compressed values beside every other feature; COMPRESSION=--help
+container:      # each read command of a full server in a memory cgroup of 256 MB, from 1 and from 40 clients; CONTAINER=--help
 crash:          # kills, stops and refused starts under load, and whether all that was promised comes back; CRASH="--rounds 1000 --seed 7"
 failover:       # failover groups, also under random faults in network namespaces; FAILOVER="--rounds 300 --seed 7"
 follow:         # maps that follow their database: each rule, a model, node-redis, and 30 minutes of faults; FOLLOW=--help
+listpacks:      # values of the critical lengths, up to 268 MB, to and from Redis 7.0, Redis 8.8 and Valkey 9.1; LISTPACKS=--help
 maps:           # maps beside every other feature, and Django and RQ during a flood; MAPS="--rounds 500 --seed 7"
 mirror:         # maps that mirror a table, with SQL as the judge of each query, through random faults; MIRROR="--seconds 600 --seed 7"
 mixed:          # 50 rounds of all features at once, and whether every key comes back; MIXED="--rounds 500 --seed 7"
@@ -300,7 +303,8 @@ UPGRADES_0.4.0 = $(UPGRADES_OF_SEARCH_BOX) "stores deleted_row_released_sqlite"
 UPGRADES_0.5.0 = $(UPGRADES_OF_SEARCH_BOX) $(UPGRADES_OF_OUTBOXES)
 UPGRADES_0.6.0 = $(UPGRADES_OF_OUTBOXES) "compaction disk_filled_by_old_release" "archive upgrade" "failover upgrade upgrade_to_a_secret" \
   "stores half_upgraded_increments_postgres half_upgraded_increments_mysql" "mirror half_upgraded"
-UPGRADES_0.7.0 = "archive upgrade" "failover upgrade upgrade_to_a_secret"
+UPGRADES_0.7.0 = "archive upgrade" "failover upgrade upgrade_to_a_secret" "listpacks earlier_release" \
+  "stores prices_after_upgrade_sqlite prices_after_upgrade_postgres prices_after_upgrade_mysql"
 UPGRADE_FROM = $(or $(VERSION),$(shell tail -n 1 tools/releases.txt | cut -d ' ' -f 1))
 
 upgrades:       ## the last release, or VERSION=0.5.0, beside this server; then that release's own scenarios against this server

@@ -20,7 +20,7 @@ jobs:
       fail-fast: false
       matrix:
         target: [upgrades, simulation, check, asan, tsan, fuzz, soak, archive, backups, cluster, compaction, compression,
-                 crash, failover, follow, maps, mirror, mixed, replicas, search, stores, tier, tls]
+                 container, crash, failover, follow, listpacks, maps, mirror, mixed, replicas, search, stores, tier, tls]
     steps:
       - name: Install git and make
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make

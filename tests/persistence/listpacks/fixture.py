@@ -38,7 +38,8 @@ class ListpackFixture(Fixture):
 
     def start(self, kind: str, *flags: object, file_of: Server | None = None) -> Server:
         """With `file_of`, that server saves, and the new one starts from its file."""
-        words = ["--save", "", "--repl-diskless-sync-delay", 0, "--repl-timeout", TIMEOUT_SECONDS, *flags]
+        words = ["--save", "", "--repl-diskless-sync-delay", 0, "--repl-timeout", TIMEOUT_SECONDS,
+                 "--client-output-buffer-limit", "replica 0 0 0", "--proto-max-bulk-len", "1gb", *flags]
         for packed in ["hash", "zset"] if kind == REDIS_70 else ["hash", "zset", "set"]:
             words += [f"--{packed}-max-listpack-value", 1 << 29]
         words += ["--threads", 2] if kind in (COBNUT, RELEASE) else []

@@ -2,7 +2,7 @@
 
 The peers are Debian's Redis 7.0, and Redis 8.8 and Valkey 9.1 from conda-forge. A peer that gets the wrong layout loads
 it, and crashes when a client reads it. So each scenario reads all keys after the move. The scenarios `huge_*` use texts
-of 268 MB, and need about 4 GB of memory.
+of 268 MB, and need several GB of memory.
 """
 import functools
 import os
