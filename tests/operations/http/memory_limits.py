@@ -89,8 +89,8 @@ def memory_warnings(fixture: HttpFixture) -> None:
     server.await_log("CONFIG SET: No maxmemory is set")
     assert "No maxmemory is set" in server.text("MEMORY", "DOCTOR")
     with server.connect() as client:
-        for number in range(80):
-            assert client.call("SET", number, b"x" * MB) == b"OK"
+        for number in range(8000):  # The server refuses a long value that the container cannot hold.
+            assert client.call("SET", number, b"x" * 10_000) == b"OK"
     await_warning("close to the container's limit of 64 MB")
 
     container.write({"task/memory.max": 1024 * MB})
