@@ -171,6 +171,26 @@ def test_workers_drain_full_map(fixture: MapFixture) -> None:
         assert dispatch(client, "add", 1, VALUE) == 1
 
 
+def test_workers_put_jobs_back(fixture: MapFixture) -> None:
+    """a worker adds the retry of a job before it finishes that job, also one that it has fetched before the flood"""
+    for name in ("jobs:mail*", "db:0"):
+        node = fixture.server({name: f"max-size {SIZE} eviction none"})
+        client, worker = fixture.connect(node), str(uuid.uuid4())
+        for number in range(8):
+            dispatch(client, "add", number, VALUE)
+        jobs = [dispatch(client, "fetch", worker=worker) for _ in range(8)]
+        add_until_refused(client, name)
+        for _ in range(20):
+            retries = [dispatch(client, "add", uuid.uuid4(), VALUE, worker=worker, queue="mail.later") for _ in jobs]
+            assert not any(map(is_full, retries)), retries
+            assert is_full(dispatch(client, "add", 1, VALUE, worker=str(uuid.uuid4())), name)
+            assert [dispatch(client, "finish", job, worker=worker, queue="mail" if len(job) == 1 else "mail.later")
+                    for job in jobs] == [1] * 8
+            jobs = [dispatch(client, "fetch", worker=worker, queue="mail.later") for _ in jobs]
+            add_until_refused(client, name)
+        assert node.stats(name)["bytes"] < 2 * LIMIT
+
+
 def test_workers_with_unique_arguments(fixture: MapFixture) -> None:
     """producers and workers share a script whose first argument is an id, and only the producers are refused"""
     script = """

@@ -9,9 +9,9 @@
 #include "shard/lock_checks.h"
 
 namespace cobnut {
+namespace {
 
-uint64_t overdraft_of_maps(const Server& server) {
-  if (!server.maps.any_limit() || own_limit(server) == 0) return 0;
+uint64_t excess_of_maps(const Server& server) {
   const MapTablePointer shared = holds_no_shard() ? server.maps.table() : nullptr;
   const MapTable& table = shared != nullptr ? *shared : server.maps.in_force();
   uint64_t excess = 0;
@@ -20,9 +20,24 @@ uint64_t overdraft_of_maps(const Server& server) {
     const auto max_bytes = static_cast<int64_t>(table[map].max_bytes);
     excess += static_cast<uint64_t>(std::max<int64_t>(bytes - max_bytes, 0));
   });
+  return excess;
+}
+
+uint64_t overdraft_max(const Server& server) {
   const uint64_t maxmemory = server.options.current().maxmemory;
   const uint64_t taken = std::min(maxmemory + overhead_most(maxmemory), server.machine_bytes);
-  return std::min(excess, (server.machine_bytes - taken) / 4);
+  return (server.machine_bytes - taken) / 4;
+}
+
+}  // namespace
+
+uint64_t overdraft_of_maps(const Server& server) {
+  if (!server.maps.any_limit() || own_limit(server) == 0) return 0;
+  return std::min(excess_of_maps(server), overdraft_max(server));
+}
+
+bool maps_may_overdraw(const Server& server) {
+  return excess_of_maps(server) < overdraft_max(server) / 2;
 }
 
 EvictionRound::EvictionRound(Server& server, int64_t budget_us, std::span<const Position> spared)

@@ -53,6 +53,8 @@ inline bool has_evictable_keys(const Server& server) {
 // other keys do not pay for them. They may take a quarter of the memory that maxmemory and its
 // overhead leave of the machine or container, and no more is returned.
 uint64_t overdraft_of_maps(const Server& server);
+// Returns true if less than half of that memory is taken. REQUIRES: some map has a limit.
+bool maps_may_overdraw(const Server& server);
 
 inline uint64_t data_limit_without_overdraft(const Server& server) {
   const uint64_t limit = server.options.current().maxmemory;

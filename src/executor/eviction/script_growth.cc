@@ -11,6 +11,7 @@
 #include "base/mutex.h"
 #include "base/numbers.h"
 #include "executor/admission/request_keys.h"
+#include "executor/eviction/eviction_round.h"
 #include "executor/eviction/map_eviction_round.h"
 #include "executor/eviction/map_limits.h"
 #include "keyspace/hashes/packed_hash.h"
@@ -26,11 +27,13 @@ namespace {
 
 class MapHistories {
  public:
-  bool admits(const MapTable& table, MapNumber map, const ScriptKind& kind) {
+  bool admits(const Server& server, MapNumber map, const ScriptKind& kind) {
     if (!(in_use_.load(std::memory_order_relaxed) & map_bit(map))) return true;
+    const MapTable& table = server.maps.in_force();
+    const bool may_overdraw = maps_may_overdraw(server);
     Slot& slot = slots_[map];
     const MutexLock lock(slot.mutex);
-    return slot.history_of(table[map]).admits(kind, size_of_map(table, map));
+    return slot.history_of(table[map]).admits(kind, size_of_map(table, map), may_overdraw);
   }
   void record(const MapTable& table, MapNumber map, const ScriptKind& kind, const ScriptUse& use) {
     Slot& slot = slots_[map];
@@ -107,6 +110,41 @@ uint64_t words_in_arguments(Bytes prefix, std::span<const Bytes> arguments) {
   return words;
 }
 
+// ---- workers
+
+// Returns the hash of the call's script and of its first argument that looks like a UUID, or 0.
+uint64_t sender_of_call(const Args& call) {
+  constexpr size_t kIdBytesMin = 32, kIdBytesMax = 36;
+  const std::span<const Bytes> arguments = call.argv().subspan(2);
+  const auto id = std::ranges::find_if(arguments, [](Bytes argument) {
+    return argument.size() >= kIdBytesMin && argument.size() <= kIdBytesMax &&
+           argument.find_first_not_of("0123456789abcdefABCDEF-") == Bytes::npos;
+  });
+  return id == arguments.end() ? 0 : hash_of_numbers({keyed_hash(call[1]), keyed_hash(*id)});
+}
+
+// The place of a sender among those that have popped an element. A later one may take it.
+std::atomic<uint64_t>& place_of_worker(uint64_t sender) {
+  static constinit std::array<std::atomic<uint64_t>, 1 << 14> workers{};
+  return workers[sender % workers.size()];
+}
+
+bool is_call_of_worker(const Args& call) {
+  const uint64_t sender = sender_of_call(call);
+  return sender != 0 && place_of_worker(sender).load(std::memory_order_relaxed) == sender;
+}
+
+void note_worker(const Args& call, const AdmissionRequest& write) {
+  const CommandSpec& spec = *write.request.spec;
+  const Args& args = write.request.args;
+  if (args.key_count() == 0 || !((spec.flags & kMovesElement) || spec.name.contains("pop"))) return;
+  const uint64_t sender = sender_of_call(call);
+  if (sender != 0 && peek_if_held(*write.keys, write.client.db, args.key()).value_or(Found()))
+    place_of_worker(sender).store(sender, std::memory_order_relaxed);
+}
+
+// ---- a call
+
 // A call of EVAL, FCALL or their kin. Inside EXEC, its number of keys may still be wrong.
 class CallOfScript {
  public:
@@ -116,7 +154,8 @@ class CallOfScript {
         keys_(rest_.first(std::min<size_t>(parse_uint(call[2]).value_or(0), rest_.size()))),
         db_(db),
         first_write_(first_write),
-        script_(keyed_hash(call[1])) {
+        script_(keyed_hash(call[1])),
+        is_of_worker_(is_call_of_worker(call)) {
     for (const Bytes key : keys_) maps_of_keys_ |= map_bit(table_.match(db, key));
     if (first_write == nullptr) return;
     for_each_access(*first_write, [this](const KeyAccess& access) {
@@ -134,10 +173,11 @@ class CallOfScript {
     const auto operation = std::ranges::find_if(rest_.subspan(keys_.size()), may_name_operation);
     return {.names_map =
                 is_declared || (maps_of_write_ & map_bit(map)) || table_.of_database(db_) == map,
-            .place = hash_of_numbers(
-                {static_cast<uint64_t>(db_), maps_of_keys_, maps_of_write_, detail, command}),
+            .place = hash_of_numbers({static_cast<uint64_t>(db_), maps_of_keys_, maps_of_write_,
+                                      detail, command, is_of_worker_}),
             .script = script_,
-            .operation = operation == rest_.end() ? 0 : keyed_hash(*operation)};
+            .operation = operation == rest_.end() ? 0 : keyed_hash(*operation),
+            .is_of_worker = is_of_worker_};
   }
 
  private:
@@ -155,6 +195,7 @@ class CallOfScript {
   const int db_;
   const AdmissionRequest* const first_write_;
   const uint64_t script_;
+  const bool is_of_worker_;
   MapSet maps_of_keys_ = 0, maps_of_write_ = 0;
 };
 
@@ -197,7 +238,7 @@ bool ScriptGrowth::begin(const AdmissionRequest* first_write) {
 
 std::string ScriptGrowth::refusal() const {
   for (const FullMap& full : full_maps_) {
-    if (!map_histories().admits(server_.maps.in_force(), full.map, full.kind))
+    if (!map_histories().admits(server_, full.map, full.kind))
       return refuse_by_map(server_, full.map);
   }
   return {};
@@ -217,6 +258,7 @@ int64_t ScriptGrowth::size_in_shards(MapNumber map) const {
 void ScriptGrowth::before_write(const AdmissionRequest& write) {
   keys_.clear();
   shards_.clear();
+  note_worker(call_, write);
   if (full_maps_.empty()) return;
   for_each_access(write, [&](const KeyAccess& access) {
     const int db = database_or(access.db, access.selected_db, server_);

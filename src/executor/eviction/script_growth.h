@@ -1,9 +1,12 @@
 // Keeps scripts and functions from growing a map that is full and can free nothing. It finds the
 // kind of a call, asks the map's history whether that kind may write, and records what the call has
-// done. script_history.h has the rules M4 to M7.
+// done. script_history.h has the rules M4 to M9.
 //
 // A script is judged at its first write, before that write runs. The scripts of an EXEC are judged
 // before the EXEC starts (I36). A map's history ends when a script finds room in the map.
+//
+// A library such as Dramatiq passes the id of its process to one script for all operations. A
+// "worker" is an id with which that script has popped an element, also before the map was full.
 //
 // Cost: nothing without limited maps. A script that writes reads the size of each limited map once.
 // While a map is full, it also takes that map's mutex up to twice, and weighs each write.

@@ -35,7 +35,7 @@ void ScriptHistory::repay(Account& account, int64_t amount) {
 }
 
 // A repayment lowers `debts_`, so no other account is repaid by the same shrinking (M6).
-bool ScriptHistory::admits(const ScriptKind& kind, int64_t size) {
+bool ScriptHistory::admits(const ScriptKind& kind, int64_t size, bool may_overdraw) {
   Account* const account = find(booked_as(kind));
   if (account == nullptr) return true;
   if (account->earned > 0) {
@@ -43,7 +43,7 @@ bool ScriptHistory::admits(const ScriptKind& kind, int64_t size) {
     account->mark = std::min(account->mark, size - debts_);
   }
   return account->added < kAddedUnits * unit_ &&
-         account->moved < kMovedUnits * unit_ + account->earned;
+         account->moved < kMovedUnits * unit_ + (may_overdraw ? account->earned : 0);
 }
 
 void ScriptHistory::record(const ScriptKind& kind, const ScriptUse& use, int64_t size) {
@@ -52,12 +52,13 @@ void ScriptHistory::record(const ScriptKind& kind, const ScriptUse& use, int64_t
   if (account == nullptr && use.growth <= 0) return;
   if (account == nullptr) account = &accounts_.emplace_back(Account{.kind = booked});
   if (use.growth > 0) {
-    (use.taken > 0 ? account->moved : account->added) += use.growth;
+    (use.taken > 0 || booked.is_of_worker ? account->moved : account->added) += use.growth;
     debts_ += use.growth;
   } else {
     repay(*account, -use.growth);
   }
-  account->earned = std::min(account->earned + use.taken * unit_, limit_);
+  account->earned =
+      booked.is_of_worker ? limit_ : std::min(account->earned + use.taken * unit_, limit_);
   account->mark = size - debts_;
 }
 

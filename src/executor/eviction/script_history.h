@@ -14,6 +14,10 @@
 //       jobs in progress are done.
 //   M7  The history has at most kAccountsMax + 2 accounts. Kinds that find no place share an
 //       account. No account is dropped to make room, so new kinds cannot erase the history.
+//   M8  All calls of a worker count as calls that take, and may add up to the map's limit. A worker
+//       puts a failed job back before it acknowledges that job, so a refusal would lose it.
+//   M9  Without room for more excess, no kind adds more than kMovedUnits. So the neighbours of the
+//       map do not pay for its workers.
 //
 // Owner: the caller serializes all calls. Cost: 64 bytes for each account, and a linear search.
 #pragma once
@@ -26,10 +30,11 @@ namespace cobnut {
 
 // The calls of one kind are expected to do the same. The numbers are hashes.
 struct ScriptKind {
-  bool names_map = false;  // Its KEYS, its database or its first write are in the map.
-  uint64_t place = 0;      // where it works, and the command of its first write
-  uint64_t script = 0;     // 0 stands for all scripts without an account of their own.
-  uint64_t operation = 0;  // its first argument that may name an operation, or 0
+  bool names_map = false;     // Its KEYS, its database or its first write are in the map.
+  uint64_t place = 0;         // where it works, and the command of its first write
+  uint64_t script = 0;        // 0 stands for all scripts without an account of their own.
+  uint64_t operation = 0;     // its first argument that may name an operation, or 0
+  bool is_of_worker = false;  // It carries the id of a worker: see script_growth.h.
 
   bool operator==(const ScriptKind&) const = default;
 };
@@ -54,8 +59,8 @@ class ScriptHistory {
   ScriptHistory() = default;
   ScriptHistory(int64_t limit, int64_t unit) : limit_(limit), unit_(unit) {}
 
-  // `size` is the present size of the map.
-  bool admits(const ScriptKind& kind, int64_t size);
+  // `size` is the present size of the map. `may_overdraw`: the server has room for more excess.
+  bool admits(const ScriptKind& kind, int64_t size, bool may_overdraw = true);
   void record(const ScriptKind& kind, const ScriptUse& use, int64_t size);
   size_t account_count() const { return accounts_.size(); }
 
