@@ -79,9 +79,13 @@ std::optional<Bytes> checked_payload(Bytes payload, bool may_lack_sum) {
 
 bool load(Bytes body, const Options& options, Loaded& loaded) {
   Reader in(body);
-  const uint8_t type = in.byte();
-  if (in.failed() || !load(in, type, options, loaded)) return false;
-  loaded.trailer = body.substr(body.size() - in.left());  // Redis passes over it
+  return load(in, options, loaded);
+}
+
+bool load(Reader& body, const Options& options, Loaded& loaded) {
+  const uint8_t type = body.byte();
+  if (body.failed() || !load(body, type, options, loaded)) return false;
+  loaded.trailer = body.raw(body.left());  // Redis passes over it
   return true;
 }
 

@@ -95,6 +95,7 @@ bool is_known_type(uint8_t type, const Reader& in);
 // of 0 says that there is none (Redis 8.8).
 std::optional<Bytes> checked_payload(Bytes payload, bool may_lack_sum = false);
 bool load(Bytes body, const Options& options, Loaded& loaded);
+bool load(Reader& body, const Options& options, Loaded& loaded);
 // Reads a value of this type, which stands before it or, in a file, before its key. `in` is at the
 // end of the value then.
 bool load(Reader& in, uint8_t type, const Options& options, Loaded& loaded);

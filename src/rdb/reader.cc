@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "memory/reservation.h"
 #include "rdb/format.h"
 
 namespace cobnut::rdb {
@@ -94,6 +95,13 @@ Bytes Reader::special_text(uint8_t form, std::string* scratch) {
   uint64_t text_bytes;
   const Bytes compressed = compressed_text(&text_bytes);
   if (failed_) return {};
+  MemoryReservation memory(expanded_bytes_);
+  if (reserves_ && !memory.take(2 * text_bytes)) {
+    lacks_memory_ = true;
+    fail();
+    return {};
+  }
+  expanded_bytes_ += text_bytes;
   scratch->resize(text_bytes);
   const unsigned written =
       lzf_decompress(compressed.data(), static_cast<unsigned>(compressed.size()), scratch->data(),

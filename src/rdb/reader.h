@@ -48,6 +48,11 @@ class Reader {
     return static_cast<size_t>(lazy_->all().end() - rest_.begin());
   }
 
+  // A compressed text then fails unless the process can spare the memory for it and for a copy.
+  void reserve_expansions() { reserves_ = true; }
+  bool lacks_memory() const { return lacks_memory_; }
+  size_t expanded_bytes() const { return expanded_bytes_; }  // the sum over the compressed texts
+
   // Frees the bytes that were read, if they are lazy. That invalidates all views of them.
   void forget_read() {
     if (lazy_ != nullptr) lazy_->forget(rest_.data());
@@ -97,7 +102,8 @@ class Reader {
 
   Bytes rest_;                 // the unread bytes that are in memory
   LazyBytes* lazy_ = nullptr;  // nullptr: all is there
-  bool failed_ = false;
+  size_t expanded_bytes_ = 0;
+  bool failed_ = false, reserves_ = false, lacks_memory_ = false;
 };
 
 }  // namespace cobnut::rdb

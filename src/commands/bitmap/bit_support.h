@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "commands/command_memory.h"
 #include "commands/map_room.h"
 #include "server_state/server.h"
 
@@ -25,7 +26,8 @@ inline std::optional<uint64_t> bit_offset_argument(Context& cx, std::optional<in
 inline char* string_for_bits(Context& cx, const Key& key, Found found, size_t bytes, bool* grew) {
   const size_t before = found ? found->text_size() : 0;
   *grew = !found || bytes > before;
-  if (!string_fits_map(cx, key, found, bytes)) return nullptr;
+  if (!string_fits_map(cx, key, found, bytes) || !reserve_for_string(cx, found, bytes))
+    return nullptr;
   char* data = cx.keys.at(key).resize_string(cx.keys.db(), key, found, std::max(before, bytes));
   if (data == nullptr) cx.reply.error(err::kOutOfMemory);
   return data;

@@ -8,6 +8,7 @@
 #include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "commands/bloom/bloom_support.h"
+#include "commands/command_memory.h"
 #include "commands/families.h"
 #include "commands/module_types.h"
 #include "server_state/server.h"
@@ -49,7 +50,8 @@ class FilterEdit {
   bool create(Bytes head, std::span<const bloom::Layer> layers) {
     size_t bytes = head.size();
     for (const bloom::Layer& layer : layers) bytes += sizeof layer + layer.bytes();
-    if (!may_store_module_value(cx_, key_, bytes)) return false;
+    if (!may_store_module_value(cx_, key_, bytes) || !reserve_for_write(cx_, bytes, 0))
+      return false;
     if (bytes > bloom::kBlobBytesMax) return store_large(head, layers, bytes);
     char* const blob = cx_.keys.at(key_).resize_blob(cx_.keys.db(), key_, found_, Type::kBloom,
                                                      Encoding::kModule, bytes);
@@ -143,7 +145,8 @@ class FilterEdit {
       return false;
     }
     const size_t end = filter().blob().size(), bytes = end + sizeof *layer + layer->bytes();
-    if (!may_store_module_value(cx_, key_, bytes)) return false;
+    if (!may_store_module_value(cx_, key_, bytes) || !reserve_for_write(cx_, bytes - end, 0))
+      return false;
     if (large() != nullptr) {
       char* const blob = large()->grow(bytes);
       if (blob == nullptr) return written(cx_, WriteResult::kNoMemory);

@@ -69,6 +69,16 @@ bool restore_options(Context& cx, Args args, RestoreOptions* options) {
   return true;
 }
 
+// A payload may expand to 88 times its size. False: the error is replied.
+bool load_payload(Context& cx, Bytes body, rdb::Loaded& loaded) {
+  rdb::Reader in(body);
+  if (!cx.client.replays) in.reserve_expansions();
+  if (rdb::load(in, cx.server.options.current(), loaded))
+    return reserve_for_write(cx, loaded.value.bytes.size(), body.size() + in.expanded_bytes());
+  cx.reply.error(in.lacks_memory() ? no_spare_memory_error() : std::string(err::kBadDataFormat));
+  return false;
+}
+
 void cmd_restore(Context& cx, Args args) {
   const Key key = args.key();
   RestoreOptions options;
@@ -85,8 +95,7 @@ void cmd_restore(Context& cx, Args args) {
   if (!body) return cx.reply.error(err::kDumpChecksum);
   Keyspace& keyspace = cx.keys.at(key);
   rdb::Loaded loaded(keyspace, cx.keys.db(), key.bytes);
-  if (!rdb::load(*body, cx.server.options.current(), loaded))
-    return cx.reply.error(err::kBadDataFormat);
+  if (!load_payload(cx, *body, loaded)) return;
 
   const Found old = cx.keys.peek(key);
   int64_t expiry_ms = kNoExpiry;

@@ -12,6 +12,7 @@
 #include "commands/values.h"
 #include "executor/move_value.h"
 #include "keyspace/compression/compressible.h"
+#include "keyspace/maps/map_table.h"
 #include "keyspace/values/collection.h"
 #include "rdb/dump_memory.h"
 #include "server_state/cluster_errors.h"
@@ -98,6 +99,12 @@ bool rename_value(Context& cx, Renaming command, const KeyInDb& from, const KeyI
   Keyspace& target = cx.keys.at(to.key);
   if (enters_limited_map(cx, from.db, from.key, to.db, to.key) &&
       !fits_map(cx, to.db, to.key, cx.keys.at(from.key).memory_of(from.db, peek(cx, from))))
+    return false;
+  // The AOF gets the whole value if it comes from a map without persistence.
+  const MapTable& maps = target.map_table();
+  if (maps.sets().unlogged != 0 && !maps.policy_of(from.db, from.key.bytes).is_logged &&
+      maps.policy_of(to.db, to.key.bytes).is_logged &&
+      !reserve_for_write(cx, 0, rdb::plain_dump_bytes(*peek(cx, from).entry)))
     return false;
   const WriteResult result =
       move_value({cx.keys.at(from.key), from.db, from.key}, {target, to.db, to.key},

@@ -87,7 +87,7 @@ bool size_allowed(Context& cx, int64_t offset, size_t bytes) {
 // now on, as on Redis.
 bool write_bytes(Context& cx, const Key& key, Found found, size_t offset, Bytes bytes, size_t size,
                  Event event) {
-  if (!string_fits_map(cx, key, found, size)) return false;
+  if (!string_fits_map(cx, key, found, size) || !reserve_for_string(cx, found, size)) return false;
   Keyspace& keyspace = cx.keys.at(key);
   char* data = keyspace.resize_string(cx.keys.db(), key, found, size);
   if (data == nullptr) {

@@ -195,6 +195,23 @@ Bytes script_may_promote(const AdmissionRequest& attempt) {
   return memory_admits(attempt.request, attempt.keys, attempt.server) ? Bytes() : err::kOutOfMemory;
 }
 
+// The one exception to I36. A transaction that goes on growing would get the process killed, so its
+// further growth fails. A command that takes more than 64 KB reserves that by itself.
+Bytes process_outlasts_transaction(const AdmissionRequest& attempt) {
+  constexpr uint32_t kUncheckedGrowthsMax = 32;
+  if (!(attempt.flags() & kDenyOom) || attempt.client.replays) return {};
+  const Session* const session = attempt.request.session;
+  const Transaction* const transaction = session != nullptr ? session->transaction.get() : nullptr;
+  TransactionAdmission* admission = transaction != nullptr ? transaction->admission : nullptr;
+  if (attempt.script != nullptr) admission = attempt.script->admission;
+  if (admission == nullptr || ++admission->unchecked_growths <= kUncheckedGrowthsMax) return {};
+  constexpr size_t kLargeBytes = MemoryReservation::kSmallBytes;
+  if (!MemoryReservation(kLargeBytes).take(kLargeBytes) && memory_overdraft() > 0)
+    return lack_of_spare_memory();
+  admission->unchecked_growths = 0;
+  return {};
+}
+
 // The queue itself takes memory, whatever is in it.
 Bytes queue_has_memory(const AdmissionRequest& attempt) {
   return memory_admits(attempt.request, nullptr, attempt.server) ? Bytes() : err::kOutOfMemory;
@@ -366,6 +383,7 @@ constexpr Check kChecks[] = {
     {kOnce, sites({kRead}), former_keys_can_go},
     {kOnce, sites({kRead}), no_script_is_slow},
     {kEachCommand, sites({kRun, kInTransaction, kScript}), monitors_no_keys},
+    {kEachCommand, sites({kInTransaction, kScript}), process_outlasts_transaction},
 };
 static_assert(std::ranges::none_of(kChecks,
                                    [](const Check& check) {

@@ -34,6 +34,7 @@ struct TransactionAdmission {
   // True if `refusal` is for lack of memory or disk space. It then applies only to commands with
   // kDenyOom.
   bool refuses_only_growth = false;
+  uint32_t unchecked_growths = 0;  // commands with kDenyOom since the last look at the process
 };
 
 // Lets a command that waits inside a script yield, so that the loop can serve other clients.

@@ -88,3 +88,47 @@ def test_long_requests(fixture: Fixture) -> None:
             client.send_requests([["SET", "long", b"v" * 1000]] * 100)
     assert server.ask("EXISTS", "long") == 0
     assert server.ask("SET", "long", b"v" * 4 * MB) == b"OK"
+
+
+def test_values_that_expand(fixture: Fixture) -> None:
+    """RESTORE of a short payload, and RENAME of a compressed queue into the AOF, get OOM and change nothing"""
+    with fixture.running(["--save", ""]) as source:
+        source.ask("SETRANGE", "string", 150 * MB, "x")
+        send(source, (["RPUSH", "list", "x" * 100_000] for _ in range(1500)))
+        payloads = [source.ask("DUMP", key) for key in ("string", "list")]
+    server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--appendonly", "yes", "--compression",
+                                               "yes", "--map", "list* persistence no"])
+    require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+    large_keys.store(server, "list", 120 * MB, 4000)
+    for request in (*(["RESTORE", "copy", 0, payload] for payload in payloads), ["RENAME", "list", "copy"]):
+        assert is_refused(server.ask(*request), "the container's limit of 128 MB"), request[0]
+    assert server.ask("KEYS", "*") == [b"list"]
+
+
+def test_transactions_that_grow(fixture: Fixture) -> None:
+    """an EXEC or a script that would outgrow the container gets OOM for the rest of its growth"""
+    for requests in ([["MULTI"], *(["SETBIT", number, 480_000, 1] for number in range(2500)), ["EXEC"]],
+                     [["MULTI"], *(["SETBIT", number, 7_000_000, 1] for number in range(200)), ["EXEC"]],
+                     [["EVAL", "for i = 1, 200000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 1000]]):
+        server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--maxmemory", "96mb"])
+        require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+        with server.client() as client:
+            reply = client.call_all(requests)[-1]
+        assert "OOM the command needs more memory" in (reply if resp.is_error(reply) else reply[-1]), requests[1:2]
+        assert server.ask("FLUSHALL") == b"OK"
+
+
+def test_workers_leave_room_for_neighbours(fixture: Fixture) -> None:
+    """workers that store a result for each job of a full map are refused before another map pays for them"""
+    server = start_in_container(fixture, 256, [
+        "--threads", 2, "--save", "", "--maxmemory", "192mb", "--maxmemory-policy", "allkeys-lru",
+        "--map", "q:* max-size 90mb eviction none", "--map", "s:* max-size 90mb"])
+    send(server, (["SET", f"s:{number}", "v" * 10_000] for number in range(8500)))
+    server.ask("RPUSH", "q:wait", *range(100_000))
+    script = "return redis.call('SET', 'q:result:' .. redis.call('LPOP', KEYS[1]), ARGV[1])"
+    with server.client() as client:
+        client.call_all([["SET", f"q:{number}", "v" * 10_000] for number in range(9500)])
+        while not resp.is_error(reply := client.call_all([["EVAL", script, 1, "q:wait", "v" * 900]] * 500)[-1]):
+            pass
+    assert reply.startswith("OOM command not allowed when map"), reply
+    assert server.info("stats")["evicted_keys"] == "0" and server.ask("SET", "s:new", 1) == b"OK"
