@@ -107,17 +107,20 @@ void Connection::on_read(size_t bytes) {
   if (awaits_greeting_) [[unlikely]]
     check_greeting();
   home.sessions.ready(*this);
-  if (input.bytes() > MemoryReservation::kUncheckedBytes) [[unlikely]]
+  if (input.bytes() > MemoryReservation::kSmallBytes) [[unlikely]]
     limit_input_memory(bytes);
   if (bytes >= kReadLeast) [[unlikely]]
     look_for_big_arg();
   if (home.arena.used() > Executor::kTurnBytes) thread().run_early_turn();
 }
 
-// The process must be able to spare another read. A buffer without a big argument doubles.
+// The process must be able to spare another read. A buffer without a big argument doubles. A usual
+// pipeline runs soon, so it counts as a small request.
 [[gnu::cold]] void Connection::limit_input_memory(size_t read_bytes) {
-  const size_t more = input.big_arg_missing() > 0 ? read_bytes : input.unread().size();
-  if (closing || MemoryReservation(input.bytes()).take(more)) return;
+  constexpr size_t kUsualPipelineBytes = 16 << 20;
+  const bool is_usual = !input.has_big_args() && input.bytes() <= kUsualPipelineBytes;
+  const size_t more = is_usual || input.big_arg_missing() > 0 ? read_bytes : input.unread().size();
+  if (closing || MemoryReservation(is_usual ? 0 : input.bytes()).take(more)) return;
   log::warning("net", "client %s is closed: its requests cannot be buffered for lack of memory",
                info().address.c_str());
   thread().home().counters.query_buffer_limit_disconnections.add();

@@ -75,6 +75,7 @@ def test_long_requests(fixture: Fixture) -> None:
     """a request that the container cannot hold or store changes nothing, and a shorter one is served"""
     server = start(fixture, 128)
     require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+    server.await_listening()
     limit = "the container's limit of 128 MB"
     for command, megabytes in (("SET", 200), ("SET", 60), ("RPUSH", 60)):
         with server.client() as client:
@@ -112,7 +113,7 @@ def test_transactions_that_grow(fixture: Fixture) -> None:
                      [["EVAL", "for i = 1, 200000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 1000]]):
         server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--maxmemory", "96mb"])
         require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
-        with server.client() as client:
+        with server.connect() as client:
             reply = client.call_all(requests)[-1]
         assert "OOM the command needs more memory" in (reply if resp.is_error(reply) else reply[-1]), requests[1:2]
         assert server.ask("FLUSHALL") == b"OK"

@@ -86,7 +86,7 @@ def subkey_events(fixture: PeerFixture) -> None:
 
 
 def overwrite_events(fixture: PeerFixture) -> None:
-    """A replaced value is announced. CONFIG REWRITE keeps the classes that CONFIG GET hides."""
+    """A replaced value is announced. CONFIG REWRITE keeps the classes that A does not include."""
     path = f"{fixture.folder}/redis.conf"
     with open(path, "w"):
         pass
@@ -94,7 +94,7 @@ def overwrite_events(fixture: PeerFixture) -> None:
     do(server, f"CONFIG SET {OPTION} TcoEA", "CONFIG REWRITE")
     server.stop()
     server.start()
-    assert server.ask("CONFIG", "GET", OPTION)[1] == b"AET"
+    assert server.ask("CONFIG", "GET", OPTION)[1] == b"AocET"
     heard = Listener(fixture, server).after("RPUSH a 1", "MSET a 1 a 2", "APPEND a 1", "SADD b 1", "RENAME a b")
     assert [line.removeprefix("__keyevent@0__:") for line in heard] == [
         "rpush a", "overwritten a", "type_changed a", "set a", "overwritten a", "set a", "append a", "sadd b",
