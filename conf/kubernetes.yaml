@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 79144263f0a05cbf
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 43d5faa421b2f6f5
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -65,6 +65,7 @@ def test_peaks_of_huge_queues(fixture: LogFixture) -> str:
     return check_all(fixture, "queue leftward_queue stream", 96 * MB)
 
 
+@long
 @unsanitized
 def test_peaks_of_huge_module_values(fixture: LogFixture) -> str:
     """so do a Bloom filter, suggestions and a JSON document that clients change all over"""
