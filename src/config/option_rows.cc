@@ -279,8 +279,7 @@ const Option kTable[] = {
      .check = check_client_memory,
      .doc = "Memory for the buffers, subscriptions and watched keys of all clients, or a share of "
             "maxmemory: above it those that use most are disconnected; 0: buffers have no limit, "
-            "and the "
-            "rest gets a quarter of the memory beyond maxmemory."},
+            "and the rest gets a quarter of the memory beyond maxmemory."},
     {.table = "memory",
      .name = "maxmemory-queries",
      .field = &Options::maxmemory_queries,

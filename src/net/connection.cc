@@ -114,19 +114,35 @@ void Connection::on_read(size_t bytes) {
   if (home.arena.used() > Executor::kTurnBytes) thread().run_early_turn();
 }
 
-// The process must be able to spare another read. A buffer without a big argument doubles. A usual
+// Whether the process can spare another read. A buffer without a big argument doubles. A usual
 // pipeline runs soon, so it counts as a small request.
-[[gnu::cold]] void Connection::limit_input_memory(size_t read_bytes) {
+bool Connection::input_fits(size_t read_bytes) const {
   constexpr size_t kUsualPipelineBytes = 16 << 20;
+  if (closing || input.bytes() <= MemoryReservation::kSmallBytes) return true;
   const bool is_usual = !input.has_big_args() && input.bytes() <= kUsualPipelineBytes;
   const size_t more = is_usual || input.big_arg_missing() > 0 ? read_bytes : input.unread().size();
-  if (closing || MemoryReservation(is_usual ? 0 : input.bytes()).take(more)) return;
+  return MemoryReservation(is_usual ? 0 : input.bytes()).take(more);
+}
+
+// Whether its requests go on without a further step of the client.
+bool Connection::awaits_server() const {
+  return state() != State::kIdle && state() != State::kBlocked && state() != State::kStalled;
+}
+
+[[gnu::cold]] void Connection::limit_input_memory(size_t read_bytes) {
+  if (input_fits(read_bytes)) return;
+  thread().run_early_turn();
+  if (input_fits(read_bytes)) return;
+  if (awaits_server()) {
+    holds_input_back_ = true;
+    return stream_.pause_reading(true);
+  }
   log::warning("net", "client %s is closed: its requests cannot be buffered for lack of memory",
                info().address.c_str());
   thread().home().counters.query_buffer_limit_disconnections.add();
-  // Only the first request has big arguments, so the error is its reply. The connection lingers,
-  // because the client reads that reply only after it has sent the rest.
-  if (input.has_big_args() && state() == State::kReady) {
+  if (state() == State::kIdle) {
+    // All earlier requests have their replies. The connection lingers, because the client reads
+    // this one only after it has sent the rest.
     push("-" + no_spare_memory_error() + "\r\n");
     info().dismiss();
     dismiss();
@@ -214,6 +230,10 @@ bool Connection::write_some() {
 void Connection::flush() {
   if (stream_.closing()) return output.clear();
   if (output.is_cut()) return close_over_limit();
+  if (holds_input_back_ && !awaits_server()) [[unlikely]] {
+    holds_input_back_ = false;
+    stream_.pause_reading(false);
+  }
   if (is_gathered_ != thread().home().server.gathers_clients.load(std::memory_order_relaxed))
       [[unlikely]]
     thread().departures().note(*this);

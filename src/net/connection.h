@@ -59,6 +59,7 @@ class Connection final : private Stream::Owner, public Session {
   bool awaits_greeting_ : 1 = false;  // it is refused unless its first request is that of a node
   bool is_gathered_ : 1 = false;      // Server::gathers_clients when it last took its place
   bool is_moving_ : 1 = false;
+  bool holds_input_back_ : 1 = false;  // it reads no more until the requests that it has are run
 
  public:
   Connection* previous = nullptr;  // links of the loop's list
@@ -78,6 +79,8 @@ class Connection final : private Stream::Owner, public Session {
 
   LoopThread& thread() const;
   size_t missing_bytes() const;
+  bool input_fits(size_t read_bytes) const;
+  bool awaits_server() const;
   void limit_input_memory(size_t read_bytes);
   void look_for_big_arg();
   void check_greeting();

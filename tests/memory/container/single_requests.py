@@ -1,5 +1,7 @@
 """Requests that need much more memory than their data."""
+import concurrent.futures
 import contextlib
+import itertools
 
 from tests.harness import Fixture, Server, resp, until
 from tests.harness.capped import MB, read_to_end
@@ -75,7 +77,7 @@ def test_long_requests(fixture: Fixture) -> None:
     """a request that the container cannot hold or store changes nothing, and a shorter one is served"""
     server = start(fixture, 128)
     require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
-    server.await_listening()
+    server.order("SET", "short", "text")
     limit = "the container's limit of 128 MB"
     for command, megabytes in (("SET", 200), ("SET", 60), ("RPUSH", 60)):
         with server.client() as client:
@@ -97,8 +99,9 @@ def test_values_that_expand(fixture: Fixture) -> None:
         source.ask("SETRANGE", "string", 150 * MB, "x")
         send(source, (["RPUSH", "list", "x" * 100_000] for _ in range(1500)))
         payloads = [source.ask("DUMP", key) for key in ("string", "list")]
-    server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--appendonly", "yes", "--compression",
-                                               "yes", "--map", "list* persistence no"])
+    server = start_in_container(fixture, 128, [
+        "--threads", 2, "--save", "", "--appendonly", "yes", "--maxmemory", "96mb",
+        "--map", "list* persistence no compression yes"])
     require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
     large_keys.store(server, "list", 120 * MB, 4000)
     for request in (*(["RESTORE", "copy", 0, payload] for payload in payloads), ["RENAME", "list", "copy"]):
@@ -113,10 +116,11 @@ def test_transactions_that_grow(fixture: Fixture) -> None:
                      [["EVAL", "for i = 1, 200000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 1000]]):
         server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--maxmemory", "96mb"])
         require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
-        with server.connect() as client:
+        # A client with a long reply may be closed, since the process then has no memory to spare.
+        with server.connect() as client, contextlib.suppress(ConnectionError):
             reply = client.call_all(requests)[-1]
-        assert "OOM the command needs more memory" in (reply if resp.is_error(reply) else reply[-1]), requests[1:2]
-        assert server.ask("FLUSHALL") == b"OK"
+            assert "OOM the command needs more memory" in (reply if resp.is_error(reply) else reply[-1]), requests[1:2]
+        assert server.ask("DBSIZE") > 0 and server.ask("FLUSHALL") == b"OK"
 
 
 def test_workers_leave_room_for_neighbours(fixture: Fixture) -> None:
@@ -133,3 +137,16 @@ def test_workers_leave_room_for_neighbours(fixture: Fixture) -> None:
             pass
     assert reply.startswith("OOM command not allowed when map"), reply
     assert server.info("stats")["evicted_keys"] == "0" and server.ask("SET", "s:new", 1) == b"OK"
+
+
+def test_pipeline_behind_pause(fixture: Fixture) -> None:
+    """a pipeline that is larger than the container waits in the socket while writes are paused, and then runs whole"""
+    server = start_in_container(fixture, 128, ["--threads", 2, "--save", ""])
+    require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+    server.order("CLIENT", "PAUSE", 600_000, "WRITE")
+    with server.connect() as client, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        replies = pool.submit(client.call_all, [["SET", "key", "v" * 10_000]] * 20_000)
+        sizes = itertools.pairwise(int(server.info("memory")["mem_clients_normal"]) for _ in itertools.count())
+        until("the server reads no more", lambda: (pair := next(sizes))[0] == pair[1] > 16 * MB)
+        server.order("CLIENT", "UNPAUSE")
+        assert replies.result() == [b"OK"] * 20_000
