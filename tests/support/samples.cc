@@ -161,7 +161,7 @@ void add_streams(std::vector<Sample>& samples) {
     sample.name += " with groups";
     const auto add = [&](const Strings& argv) { sample.commands.push_back(argv); };
     add({"XGROUP", "CREATE", "k", "from the start", "0"});
-    add({"XGROUP", "CREATE", "k", "from the end", "$", "ENTRIESREAD", "1"});
+    add({"XGROUP", "CREATE", "k", "from the end", "$", "ENTRIESREAD", std::to_string(count)});
     add({"XGROUP", "CREATECONSUMER", "k", "from the end", "idle"});
     add({"XREADGROUP", "GROUP", "from the start", "alice", "COUNT", "60", "STREAMS", "k", ">"});
     add({"XREADGROUP", "GROUP", "from the start", "bob", "COUNT", "70", "STREAMS", "k", ">"});

@@ -150,6 +150,7 @@ TestServer::TestServer(uint32_t shards)
 }
 
 TestServer::~TestServer() {
+  session.info().key_wait = nullptr;  // No loop takes it over, and it keeps its client alive.
   struct IdleMailbox final : Mailbox {
     void wake() override {}
   } mailbox;
