@@ -21,7 +21,7 @@ def test_transaction_includes_its_commands(fixture: Fixture) -> None:
                                       ["EXEC"], ["CLIENT", "REPLY", "ON"], ["PING"]])
                 while client.read() != b"PONG":
                     pass
-                times = {b"EXEC": [], b"BITCOUNT": []}
+                times: dict[bytes, list[int]] = {b"EXEC": [], b"BITCOUNT": []}
                 for entry in client.call("SLOWLOG", "GET", -1):
                     times.get(entry[3][0], []).append(entry[2])
                 assert len(times[b"EXEC"]) == 1 and len(times[b"BITCOUNT"]) == count, times

@@ -1,4 +1,7 @@
 """A request that is refused for its number of arguments does not change what the rest of its pipeline means."""
+from collections.abc import Iterator
+from typing import Any
+
 from tests.harness import Fixture
 from tests.harness.marks import smoke
 from tests.harness.resp import as_text
@@ -8,7 +11,7 @@ START = [["FLUSHALL"], ["MSET", "a", "1", "b", "1"], ["RPUSH", "list", "x"]]
 END = [["DISCARD"], ["MGET", "a", "b"], ["LLEN", "list"]]
 
 
-def wrong_arities(rows):
+def wrong_arities(rows: list[Any]) -> Iterator[list[Any]]:
     """Each command and subcommand with too few and with too many arguments. So none of them runs."""
     for name, arity, *rest in rows:
         words = name.split(b"|")

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import itertools
+from typing import Any
 
 from tests.harness import Client, Fixture, resp, until
 from tests.harness.capped import MB, Capped, read_to_end
@@ -19,7 +20,7 @@ def names(count: int, size: int) -> list[str]:
     return [str(next(SERIAL)).zfill(12).ljust(size, "x") for _ in range(count)]
 
 
-def take(client: Client, way: str, count: int, size: int) -> object:
+def take(client: Client, way: str, count: int, size: int) -> Any:
     """Returns the last reply."""
     words = names(count, size)
     if "TRACKING" in way:

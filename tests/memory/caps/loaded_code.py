@@ -1,4 +1,6 @@
 """Scripts and libraries have limits, which do not depend on the keys."""
+from typing import Any
+
 from tests.harness import HOST, Fixture, resp, until
 from tests.harness.capped import MB, Capped
 
@@ -12,7 +14,7 @@ def library(number: int) -> str:
     return f"#!lua name=l{number}\nredis.register_function('f{number}', function() return {number} end){PADDING}"
 
 
-def count_accepted(replies: list[object]) -> int:
+def count_accepted(replies: list[Any]) -> int:
     count = sum(not resp.is_error(reply) for reply in replies)
     assert count == LIMIT // len(PADDING), count
     assert all(reply.startswith("OOM ") and REFUSAL in reply for reply in replies[count:])

@@ -131,7 +131,7 @@ def test_copy_of_backlog(fixture: Fixture) -> None:
     server.order("CONFIG", "SET", "maxmemory", 3 * JOBS * len(job(0)) + used_memory(server) // 4)
     for key in (LIST, STREAM):
         # The record of the copy before counts as used memory until it is written.
-        until("COPY is admitted", lambda key=key: server.ask("COPY", key, "copy", "REPLACE") == 1)
+        until("COPY is admitted", lambda: server.ask("COPY", key, "copy", "REPLACE") == 1)
         assert server.ask("DUMP", "copy") == server.ask("DUMP", key)
 
 

@@ -105,7 +105,8 @@ def check_copies(fixture: Fixture, server: Server, kinds: list[str]) -> None:
     with fixture.running(["--save", ""]) as target:
         for kind in kinds:
             migrate = ["MIGRATE", *target.address.split(":"), kind, 0, READ_SECONDS * 1000, "COPY", "REPLACE"]
-            for request in [["COPY", kind, "copy"], migrate, *COPIES.get(kind, [])]:
+            requests: list[Sequence[object]] = [["COPY", kind, "copy"], migrate, *COPIES.get(kind, [])]
+            for request in requests:
                 changes = server.info("persistence")["rdb_changes_since_last_save"]
                 [(line, _)] = send_at_once(server, [request], 1)
                 if line.startswith(b"-"):

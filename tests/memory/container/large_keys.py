@@ -1,7 +1,7 @@
 """One large key of each type, whose name is that of the type, and requests that read as much of it as they can."""
 import itertools
 import random
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tests.harness import Server, resp
@@ -21,7 +21,7 @@ def element(number: int, size: int) -> str:
     return MEMBER if number == 0 else f"e{number:0{size - 1}}"
 
 
-def additions(kind: str, size: int, element_bytes: int) -> Iterator[list[object]]:
+def additions(kind: str, size: int, element_bytes: int) -> Iterator[Sequence[object]]:
     """Requests that make a key of about `size` bytes, before compression."""
     if kind == "string":
         yield from (["APPEND", kind, random.Random(0).randbytes(1 << 14)] for _ in range(size >> 14))

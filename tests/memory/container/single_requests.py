@@ -104,16 +104,18 @@ def test_values_that_expand(fixture: Fixture) -> None:
         "--map", "list* persistence no compression yes"])
     require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
     large_keys.store(server, "list", 120 * MB, 4000)
-    for request in (*(["RESTORE", "copy", 0, payload] for payload in payloads), ["RENAME", "list", "copy"]):
+    for request in (*(["RESTORE", "copy", "0", payload] for payload in payloads), ["RENAME", "list", "copy"]):
         assert is_refused(server.ask(*request), "the container's limit of 128 MB"), request[0]
     assert server.ask("KEYS", "*") == [b"list"]
 
 
 def test_transactions_that_grow(fixture: Fixture) -> None:
     """an EXEC or a script that would outgrow the container gets OOM for the rest of its growth"""
-    for requests in ([["MULTI"], *(["SETBIT", number, 480_000, 1] for number in range(2500)), ["EXEC"]],
-                     [["MULTI"], *(["SETBIT", number, 7_000_000, 1] for number in range(200)), ["EXEC"]],
-                     [["EVAL", "for i = 1, 200000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 1000]]):
+    transactions: list[list[list[object]]] = [
+        [["MULTI"], *(["SETBIT", number, 480_000, 1] for number in range(2500)), ["EXEC"]],
+        [["MULTI"], *(["SETBIT", number, 7_000_000, 1] for number in range(200)), ["EXEC"]],
+        [["EVAL", "for i = 1, 200000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 1000]]]
+    for requests in transactions:
         server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--maxmemory", "96mb"])
         require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
         # A client with a long reply may be closed, since the process then has no memory to spare.

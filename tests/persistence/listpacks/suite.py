@@ -91,7 +91,7 @@ def replication(fixture: ListpackFixture, peer: str, kinds: Sequence[str], sizes
 
 
 def with_each_peer(move: Move) -> dict[str, Scenario]:
-    scenarios = {}
+    scenarios: dict[str, Scenario] = {}
     for peer in PEERS:
         def small(fixture: ListpackFixture, peer: str = peer) -> None:
             move(fixture, peer, kinds_of(peer), SMALL_SIZES)

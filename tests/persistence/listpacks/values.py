@@ -72,7 +72,7 @@ class Keys:
         self.change(server, EDITS)
 
     def read(self, server: Server) -> dict[tuple[str, str], object]:
-        found = {}
+        found: dict[tuple[str, str], object] = {}
         with server.connect(TIMEOUT_SECONDS) as client:
             for name, (kind, _) in self.by_name.items():
                 assert client.call("EXISTS", name) == 1, f"{server.name} lacks {name}"
