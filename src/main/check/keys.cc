@@ -71,6 +71,7 @@ Table table_of(const std::vector<PrefixEstimate>& estimates, bool has_source_siz
 
 void report_warnings(const MemoryEstimate& estimate, Section& section) {
   std::vector<std::string> unreadable;
+  unreadable.reserve(estimate.unreadable_keys.size());
   for (const std::string& key : estimate.unreadable_keys) unreadable.push_back(name_text(key));
   if (!unreadable.empty())
     section.obstacle("Cobnut cannot decode the value of " + listed(unreadable) + ".");

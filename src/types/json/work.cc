@@ -146,7 +146,8 @@ bool are_equal(Node a, Node b, Numbers numbers, Work& work) {
     return spend_on_texts(a, b, work) && a.text() == b.text();
   if (!work.spend(1 + std::min(a.size(), b.size()) / kComparedPerStep)) return false;
   if (a.is_number() && b.is_number())
-    return (numbers == Numbers::kByValue || a.kind() == b.kind()) && order_of_numbers(a, b) == 0;
+    return (numbers == Numbers::kByValue || a.kind() == b.kind()) &&
+           std::is_eq(order_of_numbers(a, b));
   if (a.kind() != b.kind()) return false;
   if (!a.is_container()) return a.bytes() == b.bytes();
   if (a.count() != b.count()) return false;
@@ -159,7 +160,7 @@ bool are_equal(Node a, Node b, Numbers numbers, Work& work) {
 }
 
 bool is_less(Node a, Node b, Work& work) {
-  if (a.is_number() && b.is_number()) return order_of_numbers(a, b) < 0;
+  if (a.is_number() && b.is_number()) return std::is_lt(order_of_numbers(a, b));
   return a.is(Kind::kString) && b.is(Kind::kString) && spend_on_texts(a, b, work) &&
          a.text() < b.text();
 }
