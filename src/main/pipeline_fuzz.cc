@@ -5,6 +5,11 @@
 
 #include "main/testing/pipeline_twins.h"
 
+// The servers live until the exit, and LeakSanitizer does not search their pools for pointers.
+// pipeline_test.cc destroys its servers, so it finds leaks.
+extern "C" int skips_leak_check() __asm__("__lsan_is_turned_off");
+extern "C" int skips_leak_check() { return 1; }
+
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace cobnut::testing;
   struct AllTwins {
